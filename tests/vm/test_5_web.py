@@ -43,6 +43,11 @@ def back(cluster, node):
     cluster.wait_ready([node])
 
 
+def wait_asked(cluster, php):
+    """That a php node is ready, the web nodes hear a moment after it says so itself."""
+    wait_for(f"{php} makes pages", lambda: php in at_once(*4 * [lambda: cluster.page("/who.php?ms=300")["php"]]))
+
+
 def test_a_session_goes_on_at_the_other_php_node(cluster):
     first = cluster.fcgi("php1", "session.php")
     assert (first["php"], first["visits"]) == ("php1", 1)
@@ -89,6 +94,7 @@ def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
     """It has run, perhaps: so it is not run again elsewhere, but its visitor is told, and may ask again."""
     ends, begun = {}, set()
     cluster.page("/who.php?run=none")  # there are notes
+    wait_asked(cluster, "php2")
 
     def ask(number):
         begin = time.monotonic()
