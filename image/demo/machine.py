@@ -70,7 +70,8 @@ class Machine:
             words += ["-drive", f"if=none,id={serial},node-name={serial}-disk,driver=raw,file.driver=file,file.node-name={serial}-file,"
                       f"file.filename={escape(path)},cache=unsafe,readonly={'on' if read_only else 'off'}",
                       "-device", f"virtio-blk-pci,drive={serial},serial={serial}"]
-        words += ["-device", "virtio-serial-pci"]
+        # Each possible port has two queues, and QEMU polls them all whenever it wakes up. Port 0 is kept for a console.
+        words += ["-device", f"virtio-serial-pci,max_ports={1 + CTL_PORTS}"]
         for index, port in enumerate(self.ctl_ports, 1):
             name = "supervisor.ctl" if index == 1 else f"supervisor.ctl.{index}"
             words += ["-chardev", f"socket,id=ctl{index},path={port},server=on,wait=off",
@@ -218,14 +219,17 @@ class Accelerator:
         if self.kind == "kvm":
             return ["-machine", machine + ",accel=kvm", "-cpu", "host"]
         # Of what qemu64 lacks, what the kernel's checksums and random numbers use. `max` brings five-level page tables.
-        return ["-machine", machine, "-accel", "tcg,tb-size=256",
+        # An ioeventfd saves KVM an exit; here it only costs a change of threads for each request.
+        return ["-machine", machine, "-accel", "tcg,tb-size=256", "-global", "virtio-pci.ioeventfd=off",
                 "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand"]
 
     def cmdline(self, text):
         # The translator does not speculate: nothing to mitigate, and mitigations cost it dearly. Its time stamp counter never jumps; but a
         # kernel that compares it with its ticks, which come late on a busy host, takes a clock instead that costs each system call dearly.
         # What was translated is found again at the same address only: without norandmaps each start of a large program costs seconds.
-        return text if self.kind == "kvm" else "mitigations=off tsc=reliable norandmaps " + text
+        # The rest is cheap on a processor, and dear here: an interrupt for each frame sent, clearing each allocation, pressure statistics.
+        cheaper = "mitigations=off tsc=reliable norandmaps virtio_net.napi_tx=0 init_on_alloc=0 psi=0"
+        return text if self.kind == "kvm" else f"{cheaper} {text}"
 
 
 # A boot sector: mov ecx, 50000000; loop $; out 0xf4, 0x2a; hlt; jmp $. The isa-debug-exit device turns it into QEMU's exit code 2 * 0x2a + 1.
