@@ -219,6 +219,8 @@ static void count(const struct tcp_connection *connection, void *context)
 	visitors_slot_of(&desk->own, &visitor)->seen_ms = counting->now_ms;
 }
 
+static void hear_changes(struct desk *desk, uint64_t now_ms);
+
 /* Who is not there any more is forgotten; all others are told anew in the next turns. */
 static void begin_repeating(struct desk *desk, uint64_t now_ms)
 {
@@ -230,6 +232,8 @@ static void begin_repeating(struct desk *desk, uint64_t now_ms)
 		log_warn("look for connections");
 		return;
 	}
+	/* Whose connection has just ended with its address is still to be told. */
+	hear_changes(desk, now_ms);
 	for (size_t i = 0; i < VISITORS_MAX; i++)
 		if (desk->own.slot[i].seen_ms < now_ms)
 			desk->own.slot[i].seen_ms = 0;
@@ -373,38 +377,61 @@ static void part_with_own(struct desk *desk, uint64_t now_ms)
 	}
 }
 
+static void leave_place(struct desk *desk, struct place *place, uint64_t now_ms)
+{
+	if (!place->here)
+		return;
+	place->here = false;
+	desk->repeat_ms = now_ms; /* in order, nobody is left by now */
+	part_with_own(desk, now_ms);
+}
+
 static void look_at_places(struct desk *desk, uint64_t now_ms)
 {
 	struct netlink_address found;
-	bool gone = false;
 
 	for (size_t i = 0; i < desk->place_count; i++) {
 		struct place *place = &desk->place[i];
-		const bool here =
-			netlink_address_find(&desk->route, place->address->address.address,
-					     &found) == 0;
-		if (here && !place->here) {
+		if (netlink_address_find(&desk->route, place->address->address.address, &found) <
+		    0) {
+			leave_place(desk, place, now_ms);
+		} else if (!place->here) {
+			place->here = true;
 			desk->arrived_ms = now_ms;
 			desk->round = desk->probe = desk->probed = 0;
 		}
-		if (place->here && !here)
-			desk->repeat_ms = now_ms; /* in order, nobody is left by now */
-		gone |= place->here && !here;
-		place->here = here;
 	}
-	if (gone)
-		part_with_own(desk, now_ms);
+}
+
+/* On a busy machine an address can go and come back before this process runs. No look shows that:
+ * only the kernel's notice does. */
+static void take_notices(struct desk *desk, const uint8_t *bytes, size_t count, uint64_t now_ms)
+{
+	struct netlink_answer notice;
+	struct netlink_address gone;
+
+	for (size_t at = 0; netlink_next(bytes, count, &at, &notice) == 1;) {
+		if (notice.type != RTM_DELADDR || !netlink_read_address(&notice, &gone))
+			continue;
+		for (size_t i = 0; i < desk->place_count; i++)
+			if (desk->place[i].address->address.address.s_addr == gone.address.s_addr)
+				leave_place(desk, &desk->place[i], now_ms);
+	}
 }
 
 static void hear_changes(struct desk *desk, uint64_t now_ms)
 {
 	static uint8_t bytes[8192];
-
 	bool changed = false;
+	ssize_t got;
 
 	/* ENOBUFS: there were more than the socket could take. */
-	while (recv(desk->changes.fd, bytes, sizeof(bytes), MSG_DONTWAIT) > 0 || errno == ENOBUFS)
+	while ((got = recv(desk->changes.fd, bytes, sizeof(bytes), MSG_DONTWAIT)) > 0 ||
+	       errno == ENOBUFS) {
 		changed = true;
+		if (got > 0)
+			take_notices(desk, bytes, (size_t)got, now_ms);
+	}
 	if (changed)
 		look_at_places(desk, now_ms);
 }
@@ -512,10 +539,10 @@ static void wait_for_visitors(struct desk *desk)
 			     due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
 		/* What comes close together is taken in one go. */
 		now_ms = loop_now_ms();
-		hear_changes(desk, now_ms);
-		hear_others(desk, now_ms);
 		hear_requests(desk, desk->heard4, now_ms);
 		hear_requests(desk, desk->heard6, now_ms);
+		hear_changes(desk, now_ms);
+		hear_others(desk, now_ms);
 		if (desk->list.count > 0)
 			send_list(desk, now_ms);
 		poll(NULL, 0, REST_MS);

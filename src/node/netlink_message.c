@@ -177,7 +177,8 @@ bool netlink_read_address(const struct netlink_answer *answer, struct netlink_ad
 	bool found = false;
 	int more;
 
-	if (answer->type != RTM_NEWADDR || answer->bytes < sizeof(info))
+	if ((answer->type != RTM_NEWADDR && answer->type != RTM_DELADDR) ||
+	    answer->bytes < sizeof(info))
 		return false;
 	memcpy(&info, answer->payload, sizeof(info));
 	if (info.ifa_family != AF_INET || info.ifa_prefixlen > 32 || info.ifa_index == 0 ||

@@ -68,7 +68,7 @@ int netlink_next(const uint8_t *buffer, size_t bytes, size_t *offset,
 		 struct netlink_answer *answer);
 /* NLMSG_ERROR: the errno that it carries, 0 = acknowledged; -1: malformed. */
 int netlink_error_of(const struct netlink_answer *answer);
-/* RTM_NEWLINK / RTM_NEWADDR (IPv4). False: malformed, or not of that kind. */
+/* RTM_NEWLINK / RTM_NEWADDR or RTM_DELADDR (IPv4). False: malformed, or not of that kind. */
 bool netlink_read_link(const struct netlink_answer *answer, struct netlink_link *link);
 bool netlink_read_address(const struct netlink_answer *answer, struct netlink_address *address);
 

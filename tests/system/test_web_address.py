@@ -238,16 +238,22 @@ def test_who_was_being_served_by_a_machine_that_died_is_told(site):
     assert took < DEADLINE_S, "they gave up themselves"
 
 
-def test_who_waits_is_told_by_a_holder_that_lost_the_address_and_has_it_again(site):
-    """A busy host can cost a lease for a moment. The connections had ended, in silence, and nobody told who waited at them."""
+@pytest.mark.parametrize("starved", [False, True])
+def test_who_waits_is_told_by_a_holder_that_lost_the_address_and_has_it_again(site, starved):
+    """A busy host can cost a lease for a moment. The connections had ended, in silence, and nobody told who waited at them.
+    On such a host, who is to tell them may not run at all until the address is back."""
     site.kill("web2")
+    web1 = site.nodes["web1"].supervised
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         waiting = [pool.submit(site.ask, "/never", 2 * DEADLINE_S, address) for address in 2 * (ADDRESS, ADDRESS6)]
         wait_for("they are there", lambda: site.visitors("web1") == 4)
+        if starved:
+            assert web1.ctl("kill", "visitors", "STOP").returncode == 0
         site.cut("web1")
         wait_for("it has lost them", lambda: not site.holds("web1") and site.visitors("web1") == 0)
         site.cut("web1", False)
         site.wait_served("web1")
+        assert web1.ctl("kill", "visitors", "CONT").returncode == 0
         begin = time.monotonic()
         assert [one.result() for one in waiting] == 4 * [None]
         assert time.monotonic() - begin < DEADLINE_S, "they gave up themselves"
