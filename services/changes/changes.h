@@ -7,8 +7,8 @@
  * a change for a hint only, and ask the file server what is so now. What they may have missed, while
  * they were not connected, they find out by forgetting all.
  *
- * Over TCP: paths, "SHARE" or "SHARE/PATH", each with its NUL. The first is empty, and says that from
- * now on all changes are told. It is as open to the network as the shares themselves.
+ * Over TCP: paths, "SHARE" or "SHARE/PATH", each with its NUL. An empty one says that all changes
+ * are told: it is the first, and comes again each second. It is as open to the network as the shares themselves.
  */
 #ifndef SUPERVISOR_CHANGES_CHANGES_H
 #define SUPERVISOR_CHANGES_CHANGES_H
@@ -17,7 +17,8 @@
 
 #include "src/config/cluster.h"
 
-#define CHANGES_PORT 2050
+#define CHANGES_PORT	2050
+#define CHANGES_BEAT_MS 1000
 /* Of a php node: it is there while changes are heard. */
 #define CHANGES_HEARD "/run/changes-heard"
 

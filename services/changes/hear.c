@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/stat.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "services/changes/changes.h"
+#include "services/nfs-clients/members.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/config/cluster.h"
@@ -23,8 +24,7 @@
 #define TELLERS_MAX 8
 #define HEARD_BYTES 65536
 #define AGAIN_MS    1000
-#define CONNECT_MS  3000
-#define UNTOLD_MS   2000 /* so old may what is known be while a data node tells nothing */
+#define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
 #define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
 #define CACHES	    "/proc/sys/vm/drop_caches"
 #define SILENTLY    "4" /* from now on, no word of that in the kernel's log */
@@ -33,8 +33,8 @@
 struct teller {
 	const struct cluster_node *node;
 	int fd; /* -1: none */
-	bool connected, told, refuses;
-	uint64_t until_ms; /* not connected: for the next try, or the end of this one */
+	bool told;
+	uint64_t until_ms; /* without a connection: the next try; else it has to be heard by then */
 	char heard[HEARD_BYTES];
 	size_t bytes;
 };
@@ -44,7 +44,6 @@ struct teller {
 struct asker {
 	pid_t pid;    /* 0: none */
 	int paths[2]; /* the pipe that it reads; 0: there was nothing yet */
-	bool missed;  /* … took no more */
 };
 
 struct hearer {
@@ -53,6 +52,9 @@ struct hearer {
 	struct teller teller[TELLERS_MAX];
 	size_t count;
 	struct asker asker[CLUSTER_SHARES_MAX];
+	int members; /* -1: nobody is known to be dead */
+	bool dead[CLUSTER_NODES_MAX];
+	bool missed; /* a change, perhaps, since all was forgotten */
 	uint64_t forgot_ms;
 };
 
@@ -61,6 +63,7 @@ static void forget(struct hearer *h)
 {
 	if (worker_write(CACHES, NAMES) < 0)
 		fatal("write %s", CACHES);
+	h->missed = false;
 	h->forgot_ms = loop_now_ms();
 }
 
@@ -112,9 +115,9 @@ static void begin_asking(const struct hearer *h, struct asker *asker,
 		fatal("fork");
 	if (asker->pid > 0)
 		return;
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (chdir(h->directory) < 0 || setgid(share->user) < 0 || setuid(share->user) < 0)
 		fatal("become user %u", share->user);
+	prctl(PR_SET_PDEATHSIG, SIGKILL); /* a change of user undoes it */
 	ask(asker->paths[0]);
 }
 
@@ -132,7 +135,7 @@ static void ask_for(struct hearer *h, const char *path)
 	if (asker->paths[0] == 0 && pipe2(asker->paths, O_CLOEXEC | O_NONBLOCK) < 0)
 		fatal("pipe");
 	if (write(asker->paths[1], path, bytes) != (ssize_t)bytes)
-		asker->missed = true;
+		h->missed = true;
 	if (asker->pid == 0)
 		begin_asking(h, asker, &cluster->share[i]);
 }
@@ -141,7 +144,6 @@ static void ask_for(struct hearer *h, const char *path)
 static void reap(struct hearer *h)
 {
 	const struct cluster *cluster = h->context.cluster;
-	bool missed = false;
 	pid_t pid;
 
 	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
@@ -151,21 +153,9 @@ static void reap(struct hearer *h)
 			if (asker->pid != pid)
 				continue;
 			asker->pid = 0;
-			missed |= asker->missed;
-			asker->missed = false;
 			if (poll(&left, 1, 0) > 0)
 				begin_asking(h, asker, &cluster->share[i]);
 		}
-	if (missed)
-		forget(h);
-}
-
-static bool somebody_asks(const struct hearer *h)
-{
-	for (size_t i = 0; i < h->context.cluster->share_count; i++)
-		if (h->asker[i].pid > 0)
-			return true;
-	return false;
 }
 
 /* ---- the data nodes */
@@ -175,7 +165,7 @@ static void leave(struct teller *t)
 	if (t->fd >= 0)
 		close(t->fd);
 	t->fd = -1;
-	t->connected = t->told = false;
+	t->told = false;
 	t->bytes = 0;
 	t->until_ms = loop_now_ms() + AGAIN_MS;
 }
@@ -203,31 +193,9 @@ static void try(struct teller *t)
 				       .sin_port = htons(CHANGES_PORT)};
 
 	t->fd = reserved_socket();
-	t->until_ms = loop_now_ms() + CONNECT_MS;
-	if (connect(t->fd, (const struct sockaddr *)&to, sizeof(to)) == 0 || errno == EINPROGRESS)
-		return;
-	t->refuses = errno == ECONNREFUSED;
-	leave(t);
-}
-
-/* A dead machine says nothing: the kernel finds that out. */
-static void connected(struct teller *t)
-{
-	const int on = 1, idle_s = 5, every_s = 2, probes = 5;
-	socklen_t bytes = sizeof(int);
-	int error = 0;
-
-	if (getsockopt(t->fd, SOL_SOCKET, SO_ERROR, &error, &bytes) < 0 || error) {
-		t->refuses = error == ECONNREFUSED;
+	t->until_ms = loop_now_ms() + UNTOLD_MS;
+	if (connect(t->fd, (const struct sockaddr *)&to, sizeof(to)) < 0 && errno != EINPROGRESS)
 		leave(t);
-		return;
-	}
-	setsockopt(t->fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-	setsockopt(t->fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-	setsockopt(t->fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
-	setsockopt(t->fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
-	t->connected = true;
-	t->refuses = false;
 }
 
 static void hear(struct hearer *h, struct teller *t)
@@ -248,12 +216,8 @@ static void hear(struct hearer *h, struct teller *t)
 	}
 	if (!last)
 		return;
-	if (!t->told) {
-		log_info("%s tells what changes", t->node->name);
-		t->told = true;
-		forget(h);
-		start++;
-	}
+	t->told = true;
+	t->until_ms = loop_now_ms() + UNTOLD_MS;
 	for (; start <= last; start = next_of(start))
 		ask_for(h, start);
 	t->bytes -= (size_t)(last + 1 - t->heard);
@@ -280,47 +244,59 @@ static void say(const struct hearer *h)
 	strcpy(before, text);
 }
 
-/* One that is there and tells nothing, for it is of an older release, say: then pages ask again and
- * again, as they would without all this. */
-static bool is_untold(const struct hearer *h)
+/* Changes are missed before a data node tells, in its last moment, and all the while that it lives
+ * and tells nothing: it is of an older release, say, or a firewall is in the way. */
+static void follow(struct hearer *h, struct teller *t, bool readable, uint64_t looked_ms)
 {
-	for (size_t i = 0; i < h->count; i++)
-		if (h->teller[i].refuses)
-			return true;
-	return false;
+	const bool told = t->told;
+
+	if (readable)
+		hear(h, t);
+	else if (looked_ms >= t->until_ms && t->fd >= 0)
+		leave(t);
+	else if (looked_ms >= t->until_ms)
+		try(t);
+	if (t->told != told)
+		log_info("%s %s what changes", t->node->name,
+			 t->told ? "tells" : "no longer tells");
+	if (t->told != told || (!t->told && !h->dead[t->node - h->context.cluster->node]))
+		h->missed = true;
+}
+
+static void follow_members(struct hearer *h)
+{
+	if (members_read(h->members, h->context.cluster, h->dead) < 0)
+		fatalx("the supervising process hung up");
 }
 
 static void turn(struct hearer *h)
 {
-	struct pollfd wait[TELLERS_MAX];
-	bool all_tell = true;
+	struct pollfd wait[1 + TELLERS_MAX] = {{.fd = h->members, .events = POLLIN}};
+	const uint64_t now_ms = loop_now_ms();
+	uint64_t due_ms = (h->missed ? h->forgot_ms : now_ms) + UNTOLD_MS;
 
 	for (size_t i = 0; i < h->count; i++) {
-		struct teller *t = &h->teller[i];
-		all_tell &= t->told;
-		if (t->fd < 0 && loop_now_ms() >= t->until_ms)
-			try(t);
-		wait[i] = (struct pollfd){.fd = t->fd, .events = t->connected ? POLLIN : POLLOUT};
+		wait[1 + i] = (struct pollfd){.fd = h->teller[i].fd, .events = POLLIN};
+		due_ms = MIN(due_ms, h->teller[i].until_ms);
 	}
-	if (poll(wait, h->count, all_tell && !somebody_asks(h) ? -1 : AGAIN_MS) < 0)
+	if (poll(wait, 1 + h->count, (int)(MAX(due_ms, now_ms) - now_ms)) < 0)
 		fatal("poll");
-	for (size_t i = 0; i < h->count; i++) {
-		struct teller *t = &h->teller[i];
-		if (t->fd < 0)
-			continue;
-		if (wait[i].revents && t->connected)
-			hear(h, t);
-		else if (wait[i].revents)
-			connected(t);
-		else if (!t->connected && loop_now_ms() >= t->until_ms) {
-			t->refuses = false; /* nobody is there */
-			leave(t);
-		}
-	}
+	if (wait[0].revents)
+		follow_members(h);
+	for (size_t i = 0; i < h->count; i++)
+		follow(h, &h->teller[i], wait[1 + i].revents != 0, now_ms);
 	reap(h);
-	if (is_untold(h) && loop_now_ms() - h->forgot_ms >= UNTOLD_MS)
+	if (h->missed && loop_now_ms() - h->forgot_ms >= UNTOLD_MS)
 		forget(h);
 	say(h);
+}
+
+static bool is_needed(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (changes_count(&cluster->share[i]))
+			return true;
+	return false;
 }
 
 int changes_hear(const char *directory)
@@ -329,19 +305,24 @@ int changes_hear(const char *directory)
 
 	h.directory = directory;
 	worker_load(&h.context);
+	const struct cluster *cluster = h.context.cluster;
 	if (strcmp(h.context.self->role, "php") != 0)
 		return 69;
-	for (size_t i = 0; i < h.context.cluster->node_count && h.count < TELLERS_MAX; i++)
-		if (strcmp(h.context.cluster->node[i].role, "data") == 0)
-			h.teller[h.count++] =
-				(struct teller){.node = &h.context.cluster->node[i], .fd = -1};
-	worker_write(CACHES, SILENTLY);
-	forget(&h);
 	const int sign = open(CHANGES_HEARD, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 	if (sign < 0)
 		fatal("make %s", CHANGES_HEARD);
 	close(sign);
 	worker_ready();
+	/* It stays, so that a change of the shares restarts it. */
+	while (!is_needed(cluster)) {
+		worker_status("no site has balance = sticky");
+		poll(NULL, 0, -1);
+	}
+	for (size_t i = 0; i < cluster->node_count && h.count < TELLERS_MAX; i++)
+		if (strcmp(cluster->node[i].role, "data") == 0)
+			h.teller[h.count++] = (struct teller){.node = &cluster->node[i], .fd = -1};
+	h.members = members_watch();
+	worker_write(CACHES, SILENTLY);
 	for (;;)
 		turn(&h);
 }

@@ -14,6 +14,7 @@
 
 #include "services/changes/changes.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 #include "src/config/cluster.h"
 #include "src/worker/worker.h"
 
@@ -30,20 +31,22 @@
 struct teller {
 	struct worker_context context;
 	const char *directory;
-	int root, events, listener;
+	int root, listener;
+	int events;		 /* -1 while nobody hears: then a change costs nothing */
 	int client[CLIENTS_MAX]; /* -1: a free place */
 	char out[OUT_BYTES];	 /* to be sent to all */
 	size_t out_bytes, last;	 /* … of which the last path begins here */
+	uint64_t beat_ms;	 /* when the next one is due */
 	/* The directory that was looked for last, in this turn. */
 	unsigned char handle[HANDLE_BYTES];
 	size_t handle_bytes; /* 0: none */
 	char path[PATH_MAX]; /* "": it is no share's, or is no more */
 };
 
-static void drop(int *client)
+static void drop(int *fd)
 {
-	close(*client);
-	*client = -1;
+	close(*fd);
+	*fd = -1;
 }
 
 static void send_to(int *client, const char *bytes, size_t count)
@@ -118,7 +121,7 @@ static void take(struct teller *t, const struct fanotify_event_metadata *event)
 	}
 }
 
-/* Returns whether there was anything. */
+/* Returns whether there was so much that more may be left. */
 static bool read_events(struct teller *t)
 {
 	static _Alignas(struct fanotify_event_metadata) char buffer[EVENTS_BYTES];
@@ -128,6 +131,7 @@ static bool read_events(struct teller *t)
 		fatal("read what changes");
 	if (left <= 0)
 		return false;
+	const bool much = left > EVENTS_BYTES / 2;
 	const struct fanotify_event_metadata *event = (const void *)buffer;
 	for (; FAN_EVENT_OK(event, left); event = FAN_EVENT_NEXT(event, left)) {
 		if (event->vers != FANOTIFY_METADATA_VERSION)
@@ -135,7 +139,19 @@ static bool read_events(struct teller *t)
 			       FANOTIFY_METADATA_VERSION);
 		take(t, event);
 	}
-	return true;
+	return much;
+}
+
+static void watch(struct teller *t)
+{
+	t->events = (int)syscall(SYS_fanotify_init,
+				 FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_UNLIMITED_QUEUE |
+					 FAN_CLOEXEC | FAN_NONBLOCK,
+				 O_RDONLY);
+	if (t->events < 0 ||
+	    syscall(SYS_fanotify_mark, t->events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM,
+		    (uint64_t)(OF_NAMES | OF_FILES | FAN_ONDIR), AT_FDCWD, t->directory) < 0)
+		fatal("watch %s", t->directory);
 }
 
 /* As the file server has it: a node, from a port that only root gets. */
@@ -162,6 +178,8 @@ static void welcome(struct teller *t)
 	for (size_t i = 0; may_hear(t, &from) && i < CLIENTS_MAX; i++) {
 		if (t->client[i] >= 0)
 			continue;
+		if (t->events < 0)
+			watch(t);
 		t->client[i] = fd;
 		send_to(&t->client[i], "", 1);
 		return;
@@ -184,17 +202,52 @@ static void listen_here(struct teller *t)
 		fatal("listen at port %d", CHANGES_PORT);
 }
 
-static void watch(struct teller *t)
+static bool somebody_hears(const struct teller *t)
 {
-	t->root = open(t->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	t->events = (int)syscall(SYS_fanotify_init,
-				 FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_UNLIMITED_QUEUE |
-					 FAN_CLOEXEC | FAN_NONBLOCK,
-				 O_RDONLY);
-	if (t->root < 0 || t->events < 0 ||
-	    syscall(SYS_fanotify_mark, t->events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM,
-		    (uint64_t)(OF_NAMES | OF_FILES | FAN_ONDIR), AT_FDCWD, t->directory) < 0)
-		fatal("watch %s", t->directory);
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		if (t->client[i] >= 0)
+			return true;
+	return false;
+}
+
+/* Returns how long it is until the next one; -1: there will be none. */
+static int beat(struct teller *t)
+{
+	const uint64_t now_ms = loop_now_ms();
+
+	if (now_ms >= t->beat_ms) {
+		for (size_t i = 0; i < CLIENTS_MAX; i++)
+			send_to(&t->client[i], "", 1);
+		t->beat_ms = now_ms + CHANGES_BEAT_MS;
+	}
+	if (t->events >= 0 && !somebody_hears(t))
+		drop(&t->events);
+	return t->events < 0 ? -1 : (int)(t->beat_ms - now_ms);
+}
+
+static void turn(struct teller *t)
+{
+	const int timeout_ms = beat(t);
+	struct pollfd wait[2 + CLIENTS_MAX] = {{.fd = t->events, .events = POLLIN},
+					       {.fd = t->listener, .events = POLLIN}};
+
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		wait[2 + i] = (struct pollfd){.fd = t->client[i], .events = POLLIN};
+	if (poll(wait, 2 + CLIENTS_MAX, timeout_ms) <= 0)
+		return;
+	/* They say nothing: it is the end. */
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		if (wait[2 + i].revents)
+			drop(&t->client[i]);
+	if (wait[1].revents)
+		welcome(t);
+	if (!wait[0].revents)
+		return;
+	poll(NULL, 0, REST_MS);
+	for (bool more = true; more; flush(t)) {
+		t->handle_bytes = 0;
+		more = read_events(t);
+	}
 }
 
 int changes_tell(const char *directory)
@@ -202,31 +255,15 @@ int changes_tell(const char *directory)
 	static struct teller t;
 
 	t.directory = directory;
+	t.events = -1;
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		t.client[i] = -1;
 	worker_load(&t.context);
-	watch(&t);
+	t.root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (t.root < 0)
+		fatal("open %s", directory);
 	listen_here(&t);
 	worker_ready();
-	for (;;) {
-		struct pollfd wait[2 + CLIENTS_MAX] = {{.fd = t.events, .events = POLLIN},
-						       {.fd = t.listener, .events = POLLIN}};
-		for (size_t i = 0; i < CLIENTS_MAX; i++)
-			wait[2 + i] = (struct pollfd){.fd = t.client[i], .events = POLLIN};
-		if (poll(wait, 2 + CLIENTS_MAX, -1) < 0)
-			continue;
-		/* They say nothing: it is the end. */
-		for (size_t i = 0; i < CLIENTS_MAX; i++)
-			if (wait[2 + i].revents)
-				drop(&t.client[i]);
-		if (wait[1].revents)
-			welcome(&t);
-		if (!wait[0].revents)
-			continue;
-		poll(NULL, 0, REST_MS);
-		while (read_events(&t))
-			;
-		flush(&t);
-		t.handle_bytes = 0;
-	}
+	for (;;)
+		turn(&t);
 }

@@ -175,8 +175,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	 *
 	 * actimeo=2: so old may be what the client knows of a file, where the default is up to a
 	 * minute. A change of a site's code is to be seen on all nodes within 5 s (php.ini). Who is
-	 * told of changes need not ask. Five minutes are for what he was not told, because a data
-	 * node died in that moment.
+	 * told of changes need not ask (services/changes/changes.h).
 	 *
 	 * timeo, retrans: their product, 15 s, is how long the kernel keeps a connection that is
 	 * not answered (TCP_USER_TIMEOUT, net/sunrpc/xprtsock.c). A takeover has to be over by

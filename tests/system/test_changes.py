@@ -14,7 +14,7 @@ from test_members import keygen
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root is told of all changes, and mounts")
 
 PORT = 2050
-HERE = "127.0.20.50"
+HERE = socket.inet_ntoa((127 << 24 | 1 << 23 | os.getpid()).to_bytes(4, "big"))  # the sanitized program is tested at the same time
 CLUSTER = """cluster = test
 voters = data1
 [node data1]
@@ -51,7 +51,7 @@ class Php:
                 self.heard += more
             word, _, self.heard = self.heard.partition(b"\0")
             before.append(word.decode())
-        return before[:-1]
+        return [word for word in before[:-1] if word]
 
 
 @pytest.fixture(scope="module")
@@ -91,6 +91,13 @@ def test_each_change_of_a_share_is_told(shares):
     assert sorted([*php.hears("a.example"), "a.example"]) in (["a.example"], ["a.example", "a.example/pages"])
     (shares / "b.example/ä\n b").mkdir()
     assert not any("beside" in path for path in php.hears("b.example"))
+
+
+def test_where_nothing_changes_that_is_told_again_and_again(shares):
+    """Else a data node that hangs, or is cut off, would look the same."""
+    php = Php(1004)
+    for _ in range(3):
+        php.hears("")
 
 
 def test_whoever_has_no_rights_on_his_node_is_told_nothing(shares):

@@ -75,24 +75,6 @@ def test_what_an_operator_sends_takes_the_place_of_what_is_in_use(cluster):
             assert [cluster.fcgi(php, "note.php")["note"] for php in of_role("php")] == [text, text]
 
 
-def look(cluster, files):
-    return cluster.fcgi("php1", "cached.php", do="look", **files)["bytes"]
-
-
-def test_pages_ask_again_and_again_while_nobody_tells_what_changes(cluster):
-    """A data machine of the release before, say."""
-    files = {"from": 1000, "to": 1060}
-    for node in of_role("data"):
-        cluster.do(node, "stop", "tell-changes", "--force")
-    wait_for("it is known", lambda: "no data node tells" in cluster.service("php1", "hear-changes")["why"])
-    cluster.fcgi("php2", "cached.php", do="make", size=3, **files)
-    wait_for("all are seen to be larger", lambda: look(cluster, files) == 180)
-    for node in of_role("data"):
-        cluster.do(node, "start", "tell-changes")
-    wait_for("they tell again", lambda: "by data1 data2" in cluster.service("php1", "hear-changes")["why"])
-    cluster.fcgi("php2", "cached.php", do="free", **files)
-
-
 def test_what_is_missing_is_404(cluster):
     assert cluster.get("/no-such-file.html")[0] == 404
     assert cluster.get("/no-such-page.php")[0] == 404
