@@ -585,6 +585,7 @@ class Database(Bench):
     def case_moved(self, case):
         self.rehearse()
         node, client = self.holder("db"), self.asker()
+        nodes.wait_for("a server that has settled", lambda: "connections" in self.cluster.service(node, "database-tend@db")["why"])
 
         def move():
             self.cluster.do(node, "lease", "move", "db", self.other(node), timeout=60)

@@ -28,7 +28,9 @@
 #define CLOSE                                                                               \
 	"FLUSH TABLES mysql.global_priv, mysql.db, mysql.tables_priv, mysql.columns_priv, " \
 	"mysql.procs_priv, mysql.proxies_priv, mysql.roles_mapping, mysql.servers, "        \
-	"mysql.event;\n"
+	"mysql.event, mysql.plugin, mysql.func, mysql.time_zone, mysql.time_zone_name, "    \
+	"mysql.time_zone_leap_second, mysql.time_zone_transition, "                         \
+	"mysql.time_zone_transition_type;\n"
 
 /* A site's name has no letter that would have to be quoted, nor one that stands for others in a
  * grant. */

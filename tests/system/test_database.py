@@ -92,8 +92,8 @@ class Databases:
         self.processes.append(subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stderr=open(self.where / name, "ab"),
                                                pass_fds=[end.fileno() for end in gate]))
 
-    def serve(self, lock="none", gate=()):
-        worker = [BINARY, "worker", "database", "serve", lock, str(self.where / "place"), str(self.where / "settings")]
+    def serve(self, lock="none", gate=(), options=()):
+        worker = [BINARY, "worker", "database", "serve", lock, str(self.where / "place"), str(self.where / "settings"), *options]
         self.start("server", "unshare", "--mount", "/usr/bin/python3", "-c", LISTEN, SOCKET, *worker, gate=gate)
         wait_for("its socket", lambda: self.run("test", "-S", SOCKET).returncode == 0)
 
@@ -136,6 +136,18 @@ def test_each_site_has_its_own_and_gets_at_no_other(databases):
     assert "command denied" in databases.ask("a.example", "SELECT * FROM `b.example`.t")
     assert "Access denied" in databases.ask("a.example", "SELECT 1", password("b.example"))
     assert "denied" in databases.ask("a.example", "SELECT 1 INTO OUTFILE '/tmp/x'")
+
+
+def test_a_small_server_keeps_what_it_has_read(tmp_path):
+    """It kept more of its memory free than it had: each page was read again and again, and each start wrote two megabytes."""
+    small = Databases(tmp_path)
+    small.serve(options=["--innodb-buffer-pool-size=16M"])
+    try:
+        small.tend()
+        assert small.ask("a.example", "CREATE TABLE t SELECT seq, REPEAT('x', 200) AS word FROM seq_1_to_5000; DO SLEEP(2);"
+                                      "SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_lru_freed'").split()[1] == "0"
+    finally:
+        small.stop()
 
 
 def test_what_was_dumped_comes_back(databases, tmp_path):
