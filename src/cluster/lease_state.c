@@ -126,8 +126,8 @@ void state_announce(struct lease_pass *p, size_t i)
 	struct lease *lease = &l->lease[i];
 	uint8_t state = shown(l, lease);
 	bool again = p->now >= lease->tell_due_ms, all = p->now >= lease->tell_all_ms;
-	/* The others count its time from its last word. */
-	const bool lapses = l->lapsing && lease_holds(lease);
+	/* The others count its time from its last word, also from one that it is leaving. */
+	const bool runs_out = (l->lapsing || l->pausing) && lease_holds(lease);
 	struct lease_message m = {
 		.kind = LEASE_STATE,
 		.state = state,
@@ -140,10 +140,9 @@ void state_announce(struct lease_pass *p, size_t i)
 	for (uint16_t n = 0; n < l->node_count; n++) {
 		struct lease_node *node = &lease->node[n];
 		bool part = node->state != LEASE_UNABLE || lease->holder == n;
-		if (n == l->self || !l->member[n].alive || (l->pausing && lease_holds(lease)))
+		if (n == l->self || !l->member[n].alive || runs_out)
 			continue;
-		if (node->told == state &&
-		    (state == LEASE_UNABLE || lapses || !(all || (again && part))))
+		if (node->told == state && (state == LEASE_UNABLE || !(all || (again && part))))
 			continue;
 		if (lease_send(p, n, &m))
 			node->told = state;

@@ -244,6 +244,8 @@ static void who_may_have_to_give_way_spends_its_time_before(void **state)
 	step(w, 0, pause);
 	world_run(w, lease_left_ms(&w->timers) - 20);
 	step(w, 0, (struct lease_event){.type = LEASE_LAPSE, .eligible = false});
+	/* Who has given way pauses no more. That it is leaving made the others count anew. */
+	step(w, 0, (struct lease_event){.type = LEASE_PAUSE, .eligible = true});
 	world_kill(w, 0);
 	assert_in_range(until_held(w, 0, -1, 5000), 0, 600);
 	end(w);
