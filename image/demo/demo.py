@@ -73,6 +73,7 @@ UP_SECONDS = 300
 APP_SECONDS = 1200  # some thousand files go into the share first
 POWER_OFF_SECONDS = 45
 SITE_SECONDS = 10  # for one answer of the site
+FIRST_PAGE_SECONDS = 90  # of an application, which is compiled for it: each further request would do that beside it, and all take longer
 PORT = 8080
 EXIT_NO, EXIT_USAGE = 1, 2
 READERS = (["apply", "-"], ["certificate", "put"], ["database", "load"])  # commands that take a file from their standard input
@@ -275,7 +276,7 @@ class Demo:
 
     def site_answers(self):
         try:
-            connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=SITE_SECONDS)
+            connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=FIRST_PAGE_SECONDS if self.cluster.app else SITE_SECONDS)
             connection.request("GET", "/")
             answer = connection.getresponse()
             answer.read()
