@@ -48,9 +48,9 @@ class Browser:
         self.cookies = http.cookiejar.CookieJar()
         self.opener = urllib.request.build_opener(urllib.request.HTTPCookieProcessor(self.cookies))
 
-    def ask(self, path, data=None, kind="application/x-www-form-urlencoded"):
+    def ask(self, path, data=None, kind="application/x-www-form-urlencoded", headers=None):
         """(status, body), redirects followed."""
-        request = urllib.request.Request(urllib.parse.urljoin(self.top, path), data)
+        request = urllib.request.Request(urllib.parse.urljoin(self.top, path), data, headers or {})
         if data is not None:
             request.add_header("Content-Type", kind)
         try:
@@ -67,8 +67,12 @@ class Browser:
 
     def submit(self, path, wanted, fields, files=None):
         """Fills in the form of that page which has the field `wanted`. A file is (name, bytes). The next page."""
-        forms = [form for form in Forms(self.page(path)).found if wanted in form[1]]
-        assert forms, f"{path} has no form with a field \"{wanted}\""
+        return self.send(path, self.page(path), wanted, fields, files)
+
+    def send(self, path, page, wanted, fields, files=None):
+        """Likewise, of a page that he has got already. Where no field is wanted, its first form."""
+        forms = [form for form in Forms(page).found if wanted is None or wanted in form[1]]
+        assert forms, f"{path} has no form with a field \"{wanted}\"\n{page}"
         action, shown = forms[0]
         where = urllib.parse.urljoin(path, action)
         shown = {**shown, **fields}

@@ -134,7 +134,7 @@ class Cluster:
                 with open(os.path.join(self.site, f"{share}.example", name), "w", encoding="ascii") as file:
                     file.write(text)
 
-    def up(self, *options):
+    def choose_port(self):
         self.port = None
         while self.port is None:
             with socket.socket() as probe, socket.socket() as secure, socket.socket() as ssh, contextlib.suppress(OSError, OverflowError):
@@ -142,6 +142,15 @@ class Cluster:
                 secure.bind(("127.0.0.1", probe.getsockname()[1] + recipe.HTTPS_ABOVE))
                 ssh.bind(("127.0.0.1", probe.getsockname()[1] + recipe.SSH_ABOVE))
                 self.port = probe.getsockname()[1]
+
+    def up_with(self, app):
+        """An application in place of the tests' site, installed if it has an installer."""
+        self.choose_port()
+        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", "up", timeout=2400)
+        self.wait_home(600)
+
+    def up(self, *options):
+        self.choose_port()
         self.database = "--database" in options
         return self.demo("--port", str(self.port), "--site", self.site, *options, "up")
 

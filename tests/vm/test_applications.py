@@ -1,0 +1,66 @@
+"""WordPress and the SMF forum, unchanged, with their database: written and read through their own pages while each machine dies in turn."""
+
+import os
+import sys
+import time
+
+import pytest
+
+from nodes import NODES, TOP, own_machines, recipe
+from reader import Reader
+
+sys.path.append(os.path.join(TOP, "tests", "helpers"))
+from blog import Blogger  # noqa: E402
+from forum import Member  # noqa: E402
+from wiki import picture  # noqa: E402
+
+pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
+
+PATIENCE_S = 600  # an installer makes all tables in one page
+
+
+def writes_while_machines_die(cluster, writer, measured, reconnects):
+    """`reconnects`: a page whose database server is gone asks the next one. Else it fails, as a page does whose own machine dies."""
+    posts = []
+
+    def publish(title):
+        text, content = f"Twelve boxes, {title}.", picture(200 + len(posts))
+        posts.append((*writer.publish(title, text, content), text, content))
+
+    publish("first")
+    for node in NODES:
+        with Reader(writer, posts[0][0], b"Twelve boxes", writer.LOGGED_IN) as reader:
+            reader.reads_on()
+            cluster.demo("kill", node)
+            killed = time.monotonic()
+            reader.reads_on()
+        measured(f"without {node}: longest page, s; failed", (round(reader.longest, 1), len(reader.bad)))
+        assert all(begun < killed for begun, _, _ in reader.bad), reader.bad
+        assert not (reader.bad and reconnects and node.startswith("data")), reader.bad
+        publish(f"without-{node}")
+        cluster.demo("start", node)
+        cluster.wait_home(PATIENCE_S)
+    for page, image, text, content in posts:
+        assert text in writer.page(page)
+        assert writer.ask(image) == (200, content)
+
+
+def test_wordpress(measured):
+    """The demo sends the form of its installer."""
+    with own_machines("wordpress") as cluster:
+        cluster.up_with("wordpress")
+        writer = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
+        writer.log_in(recipe.application.USER, recipe.application.password(os.path.join(cluster.state.cluster, "password")))
+        writer.choose_permalinks()
+        writes_while_machines_die(cluster, writer, measured, reconnects=True)
+
+
+@pytest.mark.skipif("SMF" not in os.environ, reason="Debian has no SMF: SMF=DIR names its unpacked archive for a new installation")
+def test_smf(measured, tmp_path):
+    (tmp_path / "forum").write_text(f"folder '{os.path.abspath(os.environ['SMF'])}'\nshare database = yes\n"
+                                    f"share php = max_execution_time={PATIENCE_S}\n")
+    with own_machines("smf") as cluster:
+        cluster.up_with(str(tmp_path / "forum"))
+        writer = Member(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
+        writer.install(*(line.partition("=")[2] for line in cluster.do("data1", "database", "access", "forum.example").split()))
+        writes_while_machines_die(cluster, writer, measured, reconnects=False)
