@@ -35,6 +35,7 @@ import nodes  # noqa: E402
 import application  # noqa: E402
 import bake  # noqa: E402
 import lone  # noqa: E402
+import machine  # noqa: E402
 from baking import cpio, debs  # noqa: E402
 from nodes import wait_for  # noqa: E402
 
@@ -147,7 +148,7 @@ def get(port: int, page: str, visitor: int = 1) -> None:
             connection.request("GET", page, headers={"X-Forwarded-For": f"203.0.113.{1 + who[1]}", "Cookie": cookies.get(who, "")})
             answer = connection.getresponse()
             given = [value.partition(";")[0] for name, value in answer.getheaders() if name.lower() == "set-cookie"]
-            cookies.setdefault(who, "; ".join(given))
+            cookies.setdefault(who, "; ".join(cookie for cookie in given if not cookie.endswith("=deleted")))
             status, body = answer.status, answer.read()
         except ConnectionResetError:
             time.sleep(0.02)
@@ -227,8 +228,12 @@ class Local(lone.Lone):
         shutil.rmtree(files)
         return path
 
-    def command(self, accel: object) -> list[str]:
+    def command(self, _: object) -> list[str]:
+        """It runs as the demo's machines do, or the comparison would be one of emulators."""
+        accel = machine.accelerator(self.state, "this boot")
         words: list[str] = super().command(accel)
+        at = words.index("-append") + 1
+        words[at] = accel.cmdline(words[at].replace("mitigations=off ", ""))
         words[words.index("hubport,id=net,hubid=0")] = (
             f"user,id=net,net=10.77.0.0/24,host=10.77.0.2,restrict=on,hostfwd=tcp:127.0.0.1:{self.port}-10.77.0.31:8080")
         return words
@@ -275,11 +280,9 @@ class Demo(nodes.Cluster):
         self.app = app
 
     def begin(self) -> None:
-        self.port = free_port()
-        # The wiki keeps its pages in files; the visitors come through this machine.
+        # The visitors come through this machine.
         os.environ["DEMO_OPTIONS"] = "trusted-proxy = 10.77.0.0/24"
-        self.demo("--port", str(self.port), "--app", self.app, "--deadline", "1500", "up", timeout=1800)
-        self.wait_home(600)
+        self.up_with(self.app)
 
     def forget(self) -> None:
         for node in nodes.of_role("php"):
