@@ -150,6 +150,13 @@ def test_a_small_server_keeps_what_it_has_read(tmp_path):
         small.stop()
 
 
+def test_the_next_server_has_little_log_to_read(databases):
+    """It read all that was written for days, up to 25 MB, while the pages waited."""
+    assert databases.ask("b.example", "CREATE TABLE much SELECT seq, MD5(seq) AS word FROM seq_1_to_20000") == ""
+    wait_for("a checkpoint", lambda: int(databases.ask("b.example", "SHOW STATUS LIKE 'Innodb_checkpoint_age'").split()[1]) < 100_000)
+    databases.ask("b.example", "DROP TABLE much")
+
+
 def test_what_was_dumped_comes_back(databases, tmp_path):
     databases.ask("a.example", "CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES ('ä ok')")
     dump = databases.run(BINARY, "database", "dump", "a.example")
