@@ -31,6 +31,7 @@ def writes_while_machines_die(cluster, writer, measured, reconnects):
     for node in NODES:
         with Reader(writer, posts[0][0], b"Twelve boxes", writer.LOGGED_IN) as reader:
             reader.reads_on()
+            reader.longest = 0  # the machine that came back last had everything to read
             cluster.demo("kill", node)
             killed = time.monotonic()
             reader.reads_on()
