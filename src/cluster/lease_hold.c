@@ -641,12 +641,28 @@ void hold_drain(struct lease_pass *p, bool drain)
 		eligibility_changed(p, i);
 }
 
+/* The last question and the last word are of the same moment: who counts from the word does not ask
+ * the voters in vain. Neither goes out if the leases are running out already. */
+static void renew_for_the_last_time(struct lease_pass *p)
+{
+	for (size_t i = 0; i < p->l->count; i++) {
+		struct lease *lease = &p->l->lease[i];
+		if (!lease_holds(lease))
+			continue;
+		hold_check(p, i);
+		lease->tell_all_ms = p->now;
+		state_announce(p, i);
+	}
+}
+
 void hold_lapse(struct lease_pass *p, bool lapse)
 {
 	struct leases *l = p->l;
 
 	if (l->lapsing == lapse)
 		return;
+	if (lapse)
+		renew_for_the_last_time(p);
 	l->lapsing = lapse;
 	for (size_t i = 0; i < l->count; i++) {
 		if (lease_holds(&l->lease[i]))
@@ -655,25 +671,18 @@ void hold_lapse(struct lease_pass *p, bool lapse)
 	}
 }
 
-/* The last question and the last word are of the same moment: who counts from the word does not ask
- * the voters in vain. */
 void hold_pause(struct lease_pass *p, bool pause)
 {
 	struct leases *l = p->l;
 
 	if (l->pausing == pause)
 		return;
-	for (size_t i = 0; i < l->count; i++) {
-		struct lease *lease = &l->lease[i];
-		if (pause && lease_holds(lease)) {
-			hold_check(p, i);
-			lease->tell_all_ms = p->now;
-			state_announce(p, i);
-		}
-		if (lease->state >= LEASE_ASKING)
-			lease->ask_due_ms = p->now;
-	}
+	if (pause)
+		renew_for_the_last_time(p);
 	l->pausing = pause;
+	for (size_t i = 0; i < l->count; i++)
+		if (l->lease[i].state >= LEASE_ASKING)
+			l->lease[i].ask_due_ms = p->now;
 }
 
 /* --- time */
