@@ -82,8 +82,10 @@ def run_attempts(program, cage=None):
         place = "/program" if OWN_PLACE in text else f"{OWN_PLACE}/program"
         os.makedirs(s.stage + OWN_PLACE)
         shutil.copy(program, f"{s.stage}{OWN_PLACE}/program")
-    s.write("services/attempt@.service", text + f"kind = oneshot\nrequires = log\nrestart = never\nstart = {place} %i {CONFIG} {RUN}\n")
+    s.write("services/attempt@.service", text + f"kind = oneshot\nrequires = log logged\nrestart = never\nstart = {place} %i {CONFIG} {RUN}\n")
     s.write("services/bystander.service", "kind = daemon\nready = now\nstart = /bin/sh -c \"echo here; exec sleep 1000\"\n")
+    # The log that is to be stolen has to be there first.
+    s.write("services/logged.service", f"kind = oneshot\nstart = /bin/sh -c \"until [ -e {RUN}/log/bystander.log ]; do sleep 0.05; done\"\n")
     found, named = {}, 0
     with s:
         def over():
