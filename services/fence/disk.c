@@ -68,16 +68,16 @@ void disk_pace_look(struct disk_pace *pace, const struct disk_counts *counts, ui
 
 bool disk_crawl_look(struct disk_crawl *crawl, const struct disk_counts *counts, uint64_t now_ms)
 {
-	crawl->idle |= counts->waiting == 0;
 	if (crawl->since_ms != 0 && now_ms - crawl->since_ms < DISK_CRAWL_MS)
 		return crawl->turns >= DISK_CRAWLS;
-	const uint64_t done = counts->done - crawl->done;
-	if (crawl->since_ms == 0 || crawl->idle || done > DISK_CRAWL_DONE)
+	const uint64_t done = counts->done - crawl->since.done;
+	const uint64_t active_ms = (uint32_t)(counts->active_ms - crawl->since.active_ms);
+	const bool busy = 100 * active_ms >= DISK_CRAWL_BUSY * (now_ms - crawl->since_ms);
+	if (crawl->since_ms == 0 || !busy || done > DISK_CRAWL_DONE)
 		crawl->turns = 0;
 	else if (done > 0)
 		crawl->turns++;
-	crawl->done = counts->done;
+	crawl->since = *counts;
 	crawl->since_ms = now_ms;
-	crawl->idle = counts->waiting == 0;
 	return crawl->turns >= DISK_CRAWLS;
 }

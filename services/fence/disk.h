@@ -20,9 +20,11 @@
  * until it is less than half of that. */
 #define DISK_PACE_MS 10000
 #define DISK_SLOW_MS 300
-/* A disk crawls that always has something to do, and does no more than DISK_CRAWL_DONE requests in
- * each of DISK_CRAWLS turns of DISK_CRAWL_MS. A stall in which it does nothing is no such turn:
- * that is a silence, and may pass. */
+/* A disk crawls that is busy for DISK_CRAWL_BUSY percent of the time, and does no more than
+ * DISK_CRAWL_DONE requests, in each of DISK_CRAWLS turns of DISK_CRAWL_MS. Even such a one rests
+ * between an answer and the next request. A stall in which it does nothing is no such turn: that is
+ * a silence, and may pass. */
+#define DISK_CRAWL_BUSY 75
 #define DISK_CRAWL_MS	500
 #define DISK_CRAWL_DONE 4
 #define DISK_CRAWLS	4
@@ -51,9 +53,9 @@ struct disk_pace {
 };
 
 struct disk_crawl {
-	uint64_t done, since_ms; /* at the beginning of this turn; 0: none has begun */
-	bool idle;		 /* it had nothing to do for a moment of it */
-	unsigned turns;		 /* in a row */
+	struct disk_counts since; /* at since_ms */
+	uint64_t since_ms;	  /* the beginning of this turn; 0: none has begun */
+	unsigned turns;		  /* in a row */
 };
 
 /* What a file `stat` of a block device says. */

@@ -13,6 +13,10 @@
 #include "src/supervise/history.h"
 #include "src/supervise/instance.h"
 
+/* Pages that have waited for a sick disk get their answers from the peer's before the addresses move.
+ * Else they would wait for the one and then for the other. */
+#define CATCH_UP_MS 1500
+
 static struct cluster_view view;
 /* The gossip process, as far as it has been told. */
 static struct {
@@ -123,6 +127,7 @@ void cluster_show_lease(size_t lease, bool eligible, bool in_use)
 
 void cluster_drain(struct supervisor *sv, bool on)
 {
+	view.drain_ms = 0;
 	if (cluster_is_draining() == on)
 		return;
 	view.node.drain = on ? DRAIN_ON : DRAIN_OFF;
@@ -160,10 +165,16 @@ void cluster_facts(struct supervisor *sv, const struct fence_facts *facts)
 	/* It has nothing to give any more; and the other one, once alone, knows that it has the
 	 * only copy, also after a restart. */
 	if (had_disk && facts->diskless && facts->connected &&
-	    view.state.fence.kept.state == FENCE_PAIRED && !cluster_is_draining()) {
-		log_warnx("this node's disk is not used any more: drained");
-		cluster_drain(sv, true);
-	}
+	    view.state.fence.kept.state == FENCE_PAIRED && !cluster_is_draining())
+		view.drain_ms = loop_now_ms() + CATCH_UP_MS;
+}
+
+void cluster_drain_if_due(struct supervisor *sv, uint64_t now_ms)
+{
+	if (view.drain_ms == 0 || now_ms < view.drain_ms)
+		return;
+	log_warnx("this node's disk is not used any more: drained");
+	cluster_drain(sv, true);
 }
 
 void cluster_leave(struct supervisor *sv)

@@ -23,6 +23,7 @@ struct cluster_view {
 	uint64_t since_ms;		 /* … or not, since then */
 	uint64_t begun_ms;		 /* `cluster` has been there since then */
 	bool known;			 /* one has shown `state` */
+	uint64_t drain_ms;		 /* this node has lost its disk, and drains then; 0: not */
 	struct cluster_state state;
 	struct node_state node;
 	uint64_t member_since_ms[CLUSTER_NODES_MAX]; /* each in its state */
@@ -64,6 +65,8 @@ void cluster_show(struct supervisor *supervisor);
 void cluster_show_lease(size_t lease, bool eligible, bool in_use);
 /* What the fence worker said. */
 void cluster_facts(struct supervisor *supervisor, const struct fence_facts *facts);
+/* In each supervise_settle(), before any decision: see view.drain_ms. */
+void cluster_drain_if_due(struct supervisor *supervisor, uint64_t now_ms);
 /* This node gives away what it holds and takes nothing, or does again. */
 void cluster_drain(struct supervisor *supervisor, bool on);
 static inline bool cluster_is_draining(void)

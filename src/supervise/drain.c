@@ -83,5 +83,5 @@ const char *drain_awaits(void)
 
 uint64_t drain_next_ms(void)
 {
-	return is_under_way() && watch.timed ? watch.look_ms : 0;
+	return is_under_way() && watch.timed ? watch.look_ms : cluster_view()->drain_ms;
 }

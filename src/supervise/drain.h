@@ -13,7 +13,7 @@
 void drain_follow(struct supervisor *supervisor);
 /* What it waits for, unless that is a lease: one line, "" if nothing. */
 const char *drain_awaits(void);
-/* When it looks next; 0: never, or after the next event. */
+/* When it begins by itself, or looks next; 0: never, or after the next event. */
 uint64_t drain_next_ms(void);
 
 #endif

@@ -341,6 +341,7 @@ void supervise_settle(struct supervisor *sv)
 {
 	size_t rounds = 0, most = 8 * sv->count + 64;
 
+	cluster_drain_if_due(sv, loop_now_ms());
 	while (settle_once(sv) && ++rounds < most)
 		;
 	if (rounds == most)

@@ -391,15 +391,21 @@ static void a_node_whose_disk_gave_errors_drains_itself(void **state)
 	said.fence.kept.state = FENCE_PAIRED;
 	show_state();
 	cluster_facts(&supervisor, &facts); /* it is being synchronised */
+	cluster_drain_if_due(&supervisor, UINT64_MAX);
 	assert_false(cluster_is_draining());
 	facts.diskless = 1;
+	const uint64_t lost_ms = loop_now_ms();
 	cluster_facts(&supervisor, &facts);
+	cluster_drain_if_due(&supervisor, lost_ms + CATCH_UP_MS - 1);
+	assert_false(cluster_is_draining());
+	cluster_drain_if_due(&supervisor, loop_now_ms() + CATCH_UP_MS);
 	assert_true(cluster_is_draining());
 	assert_false(cluster_leave_pair(&supervisor));
 	assert_true(view.node.away);
 	/* An operator knows better. */
 	cluster_drain(&supervisor, false);
 	cluster_facts(&supervisor, &facts);
+	cluster_drain_if_due(&supervisor, UINT64_MAX);
 	assert_false(cluster_is_draining() || view.node.away);
 }
 

@@ -119,7 +119,7 @@ static void a_disk_that_takes_long_is_slow_until_it_is_well_for_a_while(void **s
 	assert_int_equal(pace.slow_ms, 0);
 }
 
-/* `done` more requests in each of `turns` turns, in which something always waits. */
+/* `done` more requests in each of `turns` turns, in which nothing else changes. */
 static bool works(struct disk_crawl *crawl, struct disk_counts *counts, uint64_t *now_ms,
 		  unsigned turns, uint64_t done)
 {
@@ -127,6 +127,7 @@ static bool works(struct disk_crawl *crawl, struct disk_counts *counts, uint64_t
 
 	for (unsigned i = 0; i < turns * DISK_CRAWL_MS / DISK_LOOK_MS; i++) {
 		counts->done += i % (DISK_CRAWL_MS / DISK_LOOK_MS) == 0 ? done : 0;
+		counts->active_ms += counts->waiting ? DISK_LOOK_MS : 0;
 		*now_ms += DISK_LOOK_MS;
 		crawls = disk_crawl_look(crawl, counts, *now_ms);
 	}
@@ -143,6 +144,10 @@ static void a_disk_that_hardly_works_crawls(void **state)
 
 	disk_crawl_look(&crawl, &counts, now_ms);
 	assert_false(works(&crawl, &counts, &now_ms, DISK_CRAWLS - 1, 2));
+	/* A look falls between an answer and the next request. */
+	counts.waiting = 0;
+	disk_crawl_look(&crawl, &counts, now_ms += 20);
+	counts.waiting = 1;
 	assert_true(works(&crawl, &counts, &now_ms, 1, 2));
 	/* Thirty a second are slow, and no more. */
 	assert_false(works(&crawl, &counts, &now_ms, 1, 15));
