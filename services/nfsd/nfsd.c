@@ -53,7 +53,7 @@
 #define QUIET_MS       200   /* without a question: the first clients have what they need */
 #define SWEEP_MS       60000 /* there is no hurry */
 #define FOLLOW_MS      1000  /* until the next try to be told of the members */
-#define MISSED_MS      300   /* until the next look for a new share's directory */
+#define MISSED_MS      300   /* until the next look for a share's directory or mark */
 #define RECORDS_TRIES \
 	5 /* of 1.1 s each, which is how long the kernel waits for the records' keeper */
 

@@ -15,22 +15,42 @@
 #define MISSING_MS 3000	 /* for the node that makes it: it may be away */
 #define LEAVE_MS   30000 /* for clients: their pages end, and what they have written comes in */
 
-/* Whose file server a visitor's page came from: the node's name, in each share that it serves. */
-static void sign(const struct shares *shares, const struct cluster_share *share)
+/* A client that was promised to be told of changes (a delegation) is asked to give that up, and is not
+ * waited for: EWOULDBLOCK. No new promise is made while the file is open. */
+static int open_at_once(const char *path, int flags)
+{
+	return open(path, O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC | flags, 0644);
+}
+
+static void replace(const char *path, const char *draft, const char *line)
+{
+	const int fd = open_at_once(draft, O_CREAT | O_TRUNC);
+
+	if (fd < 0 || dprintf(fd, "%s\n", line) < 0 || rename(draft, path) < 0)
+		log_warn("write %s by %s", path, draft);
+	if (fd >= 0)
+		close(fd);
+}
+
+/*
+ * Whose file server a visitor's page came from: the node's name, in each share that it serves.
+ * False: later. rename(2) would wait for who has read the old one, and he may wait for this process,
+ * or not be heard any more since the address is leaving.
+ */
+static bool sign(const struct shares *shares, const struct cluster_share *share)
 {
 	const char *root = shares->exports->root;
 	char path[512], draft[512];
 
 	snprintf(path, sizeof(path), "%s/%s/" SERVED_BY, root, share->name);
 	snprintf(draft, sizeof(draft), "%s/%s/" SERVED_BY ".%s", root, share->name, shares->node);
-	int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
-	if (fd < 0) {
-		log_warn("create %s", draft);
-		return;
-	}
-	int written = dprintf(fd, "%s\n", shares->node);
-	if (close(fd) < 0 || written < 0 || rename(draft, path) < 0)
-		log_warn("write %s", path);
+	const int old = open_at_once(path, 0);
+	if (old < 0 && errno == EWOULDBLOCK)
+		return false;
+	replace(path, draft, shares->node);
+	if (old >= 0)
+		close(old);
+	return true;
 }
 
 static bool is_client_role(const struct cluster *cluster, size_t node)
@@ -65,7 +85,7 @@ static void tell(const struct shares *shares, const char *share_name, bool refus
 	}
 }
 
-/* Its directory is there, or will be: whoever makes it has been asked. */
+/* False: it has to be looked at again. */
 static bool look(struct shares *shares, const struct cluster_share *share)
 {
 	struct stat status;
@@ -79,9 +99,7 @@ static bool look(struct shares *shares, const struct cluster_share *share)
 	}
 	if (shares->changed)
 		tell(shares, share->name, false);
-	if (share->address == shares->exports->address)
-		sign(shares, share);
-	return true;
+	return share->address != shares->exports->address || sign(shares, share);
 }
 
 bool shares_look(struct shares *shares)

@@ -17,7 +17,7 @@ struct shares {
 	const int *channel; /* to the kernel, by enum exports_cache */
 	bool seen[CLUSTER_SHARES_MAX];
 	bool changed;	     /* the kernel may have been told that there is no such share */
-	uint64_t missing_ms; /* since when one has no directory; 0: none is missing */
+	uint64_t missing_ms; /* since when one has no directory or mark; 0: none */
 	size_t gone_count;   /* served no more, but while clients take leave of them */
 	char gone[CLUSTER_SHARES_MAX][NAME_BYTES];
 	uint64_t gone_ms; /* until then; 0: there are none */
@@ -26,7 +26,8 @@ struct shares {
 /*
  * Looks at those that were not seen yet. Only when clients are served already, and have no more
  * questions: each look at a directory may have to wait for the other node's locks on it. Returns
- * whether all are there; one that is not is asked for after a while.
+ * whether all are there and marked; one that is not there is asked for after a while. No client is
+ * waited for: the caller has to answer the kernel, and to stop when it is told.
  */
 bool shares_look(struct shares *shares);
 /* The cluster file is another one: shares->exports is of that already. */

@@ -1,0 +1,88 @@
+/* A server marks its shares, and waits for no client meanwhile: once it could not stop for that, and a
+ * planned move left a site without files for 20 s. */
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "services/nfsd/shares.c"
+#include "src/base/small_file.h"
+
+#define MARK  "a.example/" SERVED_BY
+#define DRAFT MARK ".data2"
+
+static char root[] = "/tmp/test-nfsd-shares-XXXXXX";
+static struct cluster cluster = {.share_count = 1,
+				 .share = {{.name = "a.example", .address = &cluster.address[0]}}};
+static const struct exports exports = {
+	.cluster = &cluster, .address = &cluster.address[0], .root = root};
+
+static bool served_by(const char *node)
+{
+	struct shares shares = {.exports = &exports, .node = node};
+
+	return shares_look(&shares);
+}
+
+static const char *mark(void)
+{
+	static char text[NAME_BYTES];
+
+	assert_true(small_file_read(AT_FDCWD, MARK, text, sizeof(text)) > 0);
+	return text;
+}
+
+/* A delegation is a lease of the server's kernel. */
+static void a_mark_that_a_client_holds_is_asked_back_and_changed_later(void **state)
+{
+	(void)state;
+	assert_true(served_by("data1"));
+	const int client = open(MARK, O_RDONLY);
+	assert_int_equal(fcntl(client, F_SETLEASE, F_RDLCK), 0);
+	assert_false(served_by("data2"));
+	assert_int_equal(fcntl(client, F_GETLEASE), F_UNLCK);
+	assert_string_equal(mark(), "data1\n");
+	close(client);
+	assert_true(served_by("data2"));
+	assert_string_equal(mark(), "data2\n");
+}
+
+static void a_pipe_that_a_site_has_made_holds_up_nobody(void **state)
+{
+	(void)state;
+	unlink(MARK);
+	assert_int_equal(mkfifo(MARK, 0644), 0);
+	assert_true(served_by("data1"));
+	assert_string_equal(mark(), "data1\n");
+	assert_int_equal(mkfifo(DRAFT, 0644), 0);
+	assert_true(served_by("data2"));
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	signal(SIGIO, SIG_IGN); /* the holder of a lease is told by it */
+	return !mkdtemp(root) || chdir(root) < 0 || mkdir("a.example", 0755) < 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	unlink(MARK);
+	unlink(DRAFT);
+	return rmdir("a.example") < 0 || rmdir(root) < 0;
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_mark_that_a_client_holds_is_asked_back_and_changed_later),
+		cmocka_unit_test(a_pipe_that_a_site_has_made_holds_up_nobody),
+	};
+
+	return cmocka_run_group_tests(tests, set_up, tear_down);
+}
