@@ -6,6 +6,7 @@ import hashlib
 import json
 import lzma
 import os
+import re
 import signal
 import socket
 import struct
@@ -229,7 +230,18 @@ class Accelerator:
         # What was translated is found again at the same address only: without norandmaps each start of a large program costs seconds.
         # The rest is cheap on a processor, and dear here: an interrupt for each frame sent, clearing each allocation, pressure statistics.
         cheaper = "mitigations=off tsc=reliable norandmaps virtio_net.napi_tx=0 init_on_alloc=0 psi=0"
-        return text if self.kind == "kvm" else f"{cheaper} {text}"
+        return text if self.kind == "kvm" else " ".join([cheaper, *counter_rate(), text])
+
+
+def counter_rate(cpuinfo: str = "/proc/cpuinfo") -> list[str]:
+    """Tells an emulated kernel how fast its time stamp counter runs: it is the host's own, of whose rate an x86 kernel makes its BogoMIPS.
+
+    Left to itself it measures that for some milliseconds. If a busy host interrupts it there, its clock may run several times too fast.
+    """
+    with open(cpuinfo, encoding="utf-8", errors="replace") as file:
+        text = file.read()
+    found = re.search(r"^bogomips\s*: ([0-9.]+)$", text, re.MULTILINE)
+    return [f"tsc_early_khz={round(float(found[1]) * 500)}"] if found and " constant_tsc " in text else []
 
 
 # A boot sector: mov ecx, 50000000; loop $; out 0xf4, 0x2a; hlt; jmp $. The isa-debug-exit device turns it into QEMU's exit code 2 * 0x2a + 1.
