@@ -77,7 +77,7 @@ class Run:
         self.cluster, self.timeline, self.wrong = cluster, Timeline(), []
         self.judged = self.timeline.zero  # what ended before that
         self.crowd = visitors.Crowd(cluster.port, SHARES, clients, pause_s, database)
-        self.watch = Watch({node: cluster.state.in_run(f"{node}.console") for node in nodes.NODES}, self.timeline)
+        self.watch = Watch({node: cluster.state.in_run(f"{node}.console") for node in nodes.NODES}, self.timeline, cluster.hold_in_firmware)
 
     def __enter__(self):
         self.watch.start()

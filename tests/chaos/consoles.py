@@ -51,11 +51,11 @@ class Follower:
 
 
 class Watch(threading.Thread):
-    """paths: machine -> its console. What is said is added to the timeline, in that machine's lane."""
+    """paths: machine -> its console. What is said is added to the timeline, in that machine's lane. `resets` is told who does."""
 
-    def __init__(self, paths, timeline):
+    def __init__(self, paths, timeline, resets):
         super().__init__(daemon=True, name="consoles")
-        self.timeline = timeline
+        self.timeline, self.resets = timeline, resets
         self.followers = {node: Follower(path) for node, path in paths.items()}
         self.over = threading.Event()
 
@@ -66,6 +66,8 @@ class Watch(threading.Thread):
                     found = pattern.search(line)
                     if found:
                         self.timeline.add(kind, node, text.format(*found.groups()))
+                    if found and kind == "reset":
+                        self.resets(node)
 
     def run(self):
         while not self.over.wait(LOOK_S):

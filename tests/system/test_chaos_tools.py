@@ -117,7 +117,8 @@ class Stage:
         state = types.SimpleNamespace(in_run=lambda name: os.path.join(directory, name))
         self.cluster = types.SimpleNamespace(port=self.site.server_port, state=state, is_ready=lambda _: True, is_home=lambda: True,
                                              drbd=lambda _: {"ds": "UpToDate/UpToDate", "cs": "Connected"},
-                                             describe=lambda: "", ctl=lambda *_: types.SimpleNamespace(out=""))
+                                             describe=lambda: "", hold_in_firmware=lambda _: None,
+                                             ctl=lambda *_: types.SimpleNamespace(out=""))
         self.run = chaos.Run(self.cluster, clients=2, pause_s=0.01)
 
     def goes(self, up):

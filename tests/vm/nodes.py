@@ -12,11 +12,13 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
 import sys
 import tarfile
+import threading
 import time
 import types
 import urllib.parse
@@ -38,6 +40,7 @@ HOME = {"data1": "serve@nfs-a", "data2": "serve@nfs-b", "web1": "address@web"}  
 DEADLINE_S = 120
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
+FIRMWARE_S = 3
 
 
 def of_role(role):
@@ -177,6 +180,13 @@ class Cluster:
                 info.size, info.mode = len(content), 0o600
                 new.addfile(info, io.BytesIO(content))
         os.replace(path + ".new", path)
+
+    def hold_in_firmware(self, node):
+        """One that has reset itself stands still for a while, as firmware makes a real one do. An emulated one would boot at once, and take
+        from the machines that are taking over a processor that they do not share with it in a real cluster."""
+        process = self.state.process(node)
+        process.send(signal.SIGSTOP)
+        threading.Timer(FIRMWARE_S, process.send, [signal.SIGCONT]).start()
 
     def image(self, role):
         return recipe.Cluster(self.state, BUILD, self.site, None, database=self.database).image(role)
