@@ -175,7 +175,8 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	 *
 	 * actimeo=2: so old may be what the client knows of a file, where the default is up to a
 	 * minute. A change of a site's code is to be seen on all nodes within 5 s (php.ini). Who is
-	 * told of changes need not ask (services/changes/changes.h).
+	 * told of changes need not ask (services/changes/changes.h), nor whenever a directory is
+	 * listed (nocto; a file that is opened is asked for in any case).
 	 *
 	 * timeo, retrans: their product, 15 s, is how long the kernel keeps a connection that is
 	 * not answered (TCP_USER_TIMEOUT, net/sunrpc/xprtsock.c). A takeover has to be over by
@@ -185,8 +186,9 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	for (;;) {
 		snprintf(data, sizeof(data),
 			 "vers=4.%d,proto=tcp,port=%d,hard,timeo=50,retrans=2,rsize=1048576,"
-			 "wsize=1048576,lookupcache=%s,actimeo=%d,sec=sys,addr=%s,clientaddr=%s%s",
-			 minor, NFS_PORT, stays ? "all" : "pos", told ? 300 : 2, server, client,
+			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s",
+			 minor, NFS_PORT, stays ? "all" : "pos",
+			 told ? "actimeo=300,nocto" : "actimeo=2", server, client,
 			 cached ? ",fsc" : "");
 		const struct mounting there = {source, directory, data, flags};
 		/* mount(2) itself takes many seconds to notice that nobody listens there, or that
