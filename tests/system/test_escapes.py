@@ -201,7 +201,7 @@ def test_the_page_of_the_machines_tests_gets_nothing_here_either():
     tried = ask_page(lambda text: text.replace("hidden = ", f"hidden = {CONFIG} "))
     assert [name for name, got in tried.items() if got] == []
     # PHP preloads nothing as root.
-    free = ask_page(lambda text: "".join(line for line in text.replace("-dopcache.preload=/run/mail-%i.php", "").splitlines(True)
+    free = ask_page(lambda text: "".join(line for line in text.replace("-dopcache.preload=/run/release-%i.php", "").splitlines(True)
                                          if not re.match(NOT_OF_A_CAGE, line)) + UNCAGED)
     assert [name for name, got in free.items() if not got and name not in PAGE_DEPENDS] == []
     assert len(tried) >= 60 and set(tried) == set(free)

@@ -82,6 +82,7 @@ port = {port_c}
 names = blog.shop.example
 closed = /conf /data
 closed = /Conf /data
+balance = sticky
 [share d.example]
 address = nfs
 port = {port_d}
@@ -466,11 +467,12 @@ if (isset($_GET['fatal'])) no_such_function();
 """
 
 
-def test_a_session_is_written_when_it_changes_and_else_once_a_minute(site):
-    site.file("b.example", "session.php", SESSION)
+@pytest.mark.parametrize("share", ["b.example", "c.example"], ids=["least-connection", "sticky"])
+def test_a_session_is_written_when_it_changes_and_else_once_a_minute(site, share):
+    site.file(share, "session.php", SESSION)
 
     def page(query, cookie):
-        return json.loads(site.ask(f"/session.php?{query}", Cookie=f"PHPSESSID={cookie}").body)
+        return json.loads(site.ask(f"/session.php?{query}", share, Cookie=f"PHPSESSID={cookie}").body)
 
     foreign = "f" * 32
     own, empty = page("", foreign)
@@ -478,14 +480,14 @@ def test_a_session_is_written_when_it_changes_and_else_once_a_minute(site):
     assert page("name=Anna&last=1&late=2", own) == [own, {"name": "Anna"}]
     everything = {"name": "Anna", "last": "1", "late": "2"}
     assert page("", own) == [own, everything]
-    file = site.path("b.example", ".sessions") / f"sess_{own}"
+    file = site.path(share, ".sessions") / f"sess_{own}"
     now = time.time()
     for age, again in ((20, False), (3600, True), (-3600, True)):
         os.utime(file, (now - age, now - age))
         assert page("", own) == [own, everything]
         assert (abs(file.stat().st_mtime - (now - age)) > 10) == again
     # As PHP does it by itself: also a page that fails keeps what it had learnt.
-    assert site.ask("/session.php?name=Berta&fatal", Cookie=f"PHPSESSID={own}").status in (200, 500)
+    assert site.ask("/session.php?name=Berta&fatal", share, Cookie=f"PHPSESSID={own}").status in (200, 500)
     assert page("", own)[1]["name"] == "Berta"
 
 

@@ -239,7 +239,8 @@ static void a_site_is_nobody_elses_business(void **state)
 		 SITE "rewrite = front-controller\nroot = /public\nclosed = /x\nno-php = /y\n"
 		      "cache = 1h\nhttps = redirect\nhsts = 30\nheader = X-A: b\n",
 		 "", "", ""},
-		{"", SITE, SITE "balance = sticky\n", "", "~share@c.example", "~share@c.example"},
+		{"", SITE, SITE "balance = sticky\n", "", "~share@c.example ~php-cgi@c.example",
+		 "~share@c.example"},
 		{"", SITE, SITE "password = /a /.b\n", "", "", "+passwords"},
 		{"", SITE, SITE "upload = 1G\n", "", "~php-cgi@c.example", ""},
 		{"", SITE, SITE "memory = 1G\n", "", "~php-cgi@c.example", ""},
@@ -293,7 +294,8 @@ static void settings_restart_whom_they_are_about(void **state)
 		 ""},
 		{"acme = https://acme.example/dir\n", "~certificates", "", ""},
 		{"trusted-proxy = 192.0.2.1\n", "", "", ""},
-		{"balance = sticky\n", "", "~share@a.example ~share@b.example",
+		{"balance = sticky\n", "",
+		 "~share@a.example ~share@b.example ~php-cgi@a.example ~php-cgi@b.example",
 		 "~share@a.example ~share@b.example"},
 	};
 	(void)state;

@@ -1,11 +1,14 @@
-"""Sites whose php nodes rely on being told what changes: they ask for nothing else, and are never left with what is old."""
+"""Sites with balance = sticky: their php nodes ask the file server for little, and are never left with what is old."""
 
+import concurrent.futures
 import os
 import time
 
 import pytest
 
 from nodes import own_machines, wait_for
+
+pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 
 COUNT = 60
 FILES = {"from": 0, "to": COUNT}
@@ -31,30 +34,66 @@ def asks_nothing(cluster):
     return questions() - before < COUNT / 2
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
-def test_changes_are_seen_whatever_becomes_of_who_tells_them(monkeypatch, tmp_path):
-    monkeypatch.setenv("DEMO_OPTIONS", "balance = sticky")
-    with own_machines("changes") as cluster:
+@pytest.fixture(scope="module")
+def sticky():
+    with pytest.MonkeyPatch.context() as patch, own_machines("changes") as cluster:
+        patch.setenv("DEMO_OPTIONS", "balance = sticky")
         cluster.make_site()
         cluster.up()
         cluster.wait_home()
-        is_seen(cluster, 1)
-        wait_for("php1 relies on being told", lambda: asks_nothing(cluster))
-        is_seen(cluster, 2)
+        yield cluster
 
-        # Its kernel keeps the connections, and takes new ones.
-        cluster.do("data1", "kill", "tell-changes", "STOP")
-        is_seen(cluster, 3)
-        is_seen(cluster, 4)
 
-        cluster.demo("kill", "data1")
-        wait_for("a dead machine is not missed for ever", lambda: asks_nothing(cluster))
-        is_seen(cluster, 5)
+def test_a_directory_is_listed_without_asking_and_a_new_file_is_seen(sticky):
+    def names(times):
+        return sticky.fcgi("php1", "cached.php", do="list", **{"from": 0, "to": times})["bytes"] / times
 
-        with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
-            (tmp_path / "cluster.conf").write_text(file.read().replace("balance = sticky", ""))
-        cluster.demo("apply", str(tmp_path / "cluster.conf"))
-        wait_for("nobody is told any more", lambda: "no site has" in cluster.service("php1", "hear-changes")["why"])
-        cluster.wait_ready(["php1", "php2"])
-        is_seen(cluster, 6)
-        is_seen(cluster, 7)
+    def asks_little():
+        before = sticky.asked("php1", "GETATTR")
+        names(COUNT)
+        return sticky.asked("php1", "GETATTR") - before < COUNT / 2
+    wait_for("php1 lists what it knows", asks_little, 30)
+    known = names(1)
+    sticky.fcgi("php2", "cached.php", do="make", size=1, **{"from": 1000, "to": 1001})
+    wait_for("php1 sees the new one", lambda: names(1) == known + 1)
+
+
+def test_a_session_is_read_without_asking_for_its_lock(sticky):
+    sid = sticky.fcgi("php1", "session.php")["sid"]
+    before = sticky.asked("php1", "LOCK")
+    assert [sticky.fcgi("php1", "session.php", sid=sid, look=1)["visits"] for _ in range(10)] == 10 * [1]
+    assert sticky.asked("php1", "LOCK") - before < 5
+
+
+def test_no_visit_is_lost_between_two_nodes_while_the_file_server_moves(sticky):
+    for turn in range(12):
+        sid = sticky.fcgi("php1", "session.php")["sid"]
+        sticky.fcgi("php1", "session.php", sid=sid, look=1)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pages = [pool.submit(sticky.fcgi, php, "session.php", sid=sid, times=20) for php in ("php1", "php1", "php2")]
+            if turn in (8, 10):
+                sticky.do("data1", "lease", "move", "nfs-a", "data2" if turn == 8 else "data1")
+        assert max(page.result()["visits"] for page in pages) == 61, turn
+
+
+def test_changes_are_seen_whatever_becomes_of_who_tells_them(sticky, tmp_path):
+    is_seen(sticky, 1)
+    wait_for("php1 relies on being told", lambda: asks_nothing(sticky))
+    is_seen(sticky, 2)
+
+    # Its kernel keeps the connections, and takes new ones.
+    sticky.do("data1", "kill", "tell-changes", "STOP")
+    is_seen(sticky, 3)
+    is_seen(sticky, 4)
+
+    sticky.demo("kill", "data1")
+    wait_for("a dead machine is not missed for ever", lambda: asks_nothing(sticky))
+    is_seen(sticky, 5)
+
+    with open(os.path.join(sticky.state.cluster, "cluster.conf"), encoding="ascii") as file:
+        (tmp_path / "cluster.conf").write_text(file.read().replace("balance = sticky", ""))
+    sticky.demo("apply", str(tmp_path / "cluster.conf"))
+    wait_for("nobody is told any more", lambda: "no site has" in sticky.service("php1", "hear-changes")["why"])
+    sticky.wait_ready(["php1", "php2"])
+    is_seen(sticky, 6)
+    is_seen(sticky, 7)
