@@ -80,9 +80,11 @@ character-sets-dir = {OPT}/usr/share/mysql/charsets
 LOCAL_PHP = f"""start = /usr/bin/php-cgi8.2 -b 127.0.0.1:9000 -c /etc/php/8.2/cgi -d cgi.fix_pathinfo=0 -d pcre.jit=0
 environment = PHP_FCGI_CHILDREN={WORKERS} PHP_FCGI_MAX_REQUESTS=0 DB_HOST=127.0.0.1 DB_NAME=site DB_USER=site DB_PASSWORD=none
 requires = cachefiles
+ready = tcp 127.0.0.1:9000
 """
 LOCAL_WEB = f"""start = {LOADER} {OPT}/usr/sbin/lighttpd -D -m {OPT}/usr/lib/lighttpd -f /etc/supervisor/lighttpd.conf
 requires = network local-php
+ready = tcp 127.0.0.1:8080
 """
 LIGHTTPD = """server.modules = ( "mod_fastcgi" )
 server.port = 8080
@@ -283,6 +285,9 @@ class Demo(nodes.Cluster):
         # The visitors come through this machine.
         os.environ["DEMO_OPTIONS"] = "trusted-proxy = 10.77.0.0/24"
         self.up_with(self.app)
+        if self.app == "wordpress":  # the other machine has no scheduled tasks either
+            for node in nodes.of_role("php"):
+                self.do(node, "stop", "cron@wordpress.example")
 
     def forget(self) -> None:
         for node in nodes.of_role("php"):
@@ -316,6 +321,8 @@ def beside(demo: Demo, local: Local, page: str, count: int) -> None:
         for name, (site, _) in sites.items():
             site.forget()
             measure("cold", name, 1)
+    for who in [who for who in cookies if who[1]]:
+        del cookies[who]  # warm pages are for visitors who came after the restart
     for name, (site, _) in sites.items():
         pages(site.port, page, 8 * WORKERS, WORKERS)()  # every worker has compiled it
     for _ in range(count):
@@ -355,9 +362,10 @@ def main() -> None:
         share = application.share_of(application.place(options.app), nodes.BUILD, print)
         local = Local(directory, demo.image("php"), share)
         local.begin()
-        if share.installer and options.app == "wordpress":
-            secret = secrets.token_urlsafe(9)
+        secret = secrets.token_urlsafe(9)
+        if share.installer:
             application.install(share.installer, local.port, f"127.0.0.1:{local.port}", secret)
+        if options.app == "wordpress":
             log_in(local.port, secret)
             log_in(demo.port, application.password(os.path.join(demo.state.cluster, "password")))
         for page in PAGES[options.app]:
