@@ -33,6 +33,7 @@ struct worker {
 
 static const struct worker workers[] = {
 	{"access-log", access_log_worker},
+	{"warm-up", warm_up_worker},
 	{"address", address_worker},
 	{"agent", agent_worker},
 	{"backends", backends_worker},

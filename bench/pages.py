@@ -6,6 +6,7 @@ at a time.
 
     warm  as visitors get it, again and again
     cold  the first one after the site was mounted anew and its PHP workers started anew
+    warmed up  likewise, but the cluster's php nodes have made the site's `warm-up` page before they were ready
 
 The machines share the processors of this one, so seconds say little: what is compared is processor time of the machines'
 QEMUs for a page, above what they take when nobody asks. For two PHP machines against one, each machine is thought to have a
@@ -289,9 +290,12 @@ class Demo(nodes.Cluster):
             for node in nodes.of_role("php"):
                 self.do(node, "stop", "cron@wordpress.example")
 
-    def forget(self) -> None:
+    def forget(self, warm_up: bool) -> None:
         for node in nodes.of_role("php"):
+            self.do(node, "stop", f"warm-up@{self.app}.example")
             self.do(node, "restart", f"share@{self.app}.example", "--force")
+            if warm_up:
+                self.do(node, "start", "--no-wait", f"warm-up@{self.app}.example")
         self.wait_ready(nodes.of_role("php"))
 
 
@@ -318,9 +322,12 @@ def beside(demo: Demo, local: Local, page: str, count: int) -> None:
     for _, machines in sites.values():
         machines.learn_idle()
     for _ in range(3):
-        for name, (site, _) in sites.items():
-            site.forget()
-            measure("cold", name, 1)
+        local.forget()
+        measure("cold", "local", 1)
+        for kind in ("cold", "warmed up"):
+            demo.forget(warm_up=kind != "cold")
+            measure(kind, "cluster", 1)
+    found["warmed up", "local"] = found["cold", "local"]
     for who in [who for who in cookies if who[1]]:
         del cookies[who]  # warm pages are for visitors who came after the restart
     for name, (site, _) in sites.items():
@@ -330,7 +337,7 @@ def beside(demo: Demo, local: Local, page: str, count: int) -> None:
             measure("warm", name, 3)
     print(f"| {page} | local disk, s | cluster, s | times | its processor time, local | cluster | times |")
     print("|---|---|---|---|---|---|---|")
-    for kind in ("cold", "warm"):
+    for kind in ("cold", "warmed up", "warm"):
         cells: list[float] = []
         for index in (0, 1):
             one, other = (statistics.median(pair[index] for pair in found[kind, name]) for name in ("local", "cluster"))

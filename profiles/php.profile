@@ -12,4 +12,4 @@ sysctl = net.ipv4.tcp_keepalive_time=2 net.ipv4.tcp_keepalive_intvl=1 net.ipv4.t
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
 # Of several alarms the first service's is shown to the other nodes: name servers come last.
-services = log names network clock gossip settings agent cachefiles share@%{shares} php-cgi@%{shares} cron@%{shares.cron} ssh@%{ssh} transfer@%{shares.ssh} turn-away memory nameserver@%{nameservers}
+services = log names network clock gossip settings agent cachefiles share@%{shares} php-cgi@%{shares} warm-up@%{shares.warm-up} cron@%{shares.cron} ssh@%{ssh} transfer@%{shares.ssh} turn-away memory nameserver@%{nameservers}

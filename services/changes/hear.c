@@ -18,6 +18,7 @@
 #include "services/nfs-clients/members.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/socket.h"
 #include "src/config/cluster.h"
 #include "src/worker/worker.h"
 
@@ -170,29 +171,15 @@ static void leave(struct teller *t)
 	t->until_ms = loop_now_ms() + AGAIN_MS;
 }
 
-/* From a port below 1024. */
-static int reserved_socket(void)
-{
-	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct sockaddr_in from = {.sin_family = AF_INET};
-
-	for (int port = IPPORT_RESERVED - 1; fd >= 0 && port >= IPPORT_RESERVED / 2; port--) {
-		from.sin_port = htons((uint16_t)port);
-		if (bind(fd, (const struct sockaddr *)&from, sizeof(from)) == 0)
-			return fd;
-		if (errno != EADDRINUSE)
-			break;
-	}
-	fatal("socket with a port of root's");
-}
-
 static void try(struct teller *t)
 {
 	const struct sockaddr_in to = {.sin_family = AF_INET,
 				       .sin_addr = t->node->address.address,
 				       .sin_port = htons(CHANGES_PORT)};
 
-	t->fd = reserved_socket();
+	t->fd = socket_reserved(htonl(INADDR_ANY), SOCK_NONBLOCK);
+	if (t->fd < 0)
+		fatal("socket with a port of root's");
 	t->until_ms = loop_now_ms() + UNTOLD_MS;
 	if (connect(t->fd, (const struct sockaddr *)&to, sizeof(to)) < 0 && errno != EINPROGRESS)
 		leave(t);

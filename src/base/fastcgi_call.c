@@ -31,6 +31,15 @@ static void put_param(struct params *params, const char *name, const char *value
 		params->full = true;
 }
 
+static void put_visitor(struct params *params, const char *host)
+{
+	put_param(params, "HTTP_HOST", host);
+	put_param(params, "SERVER_NAME", host);
+	put_param(params, "SERVER_PORT", "80");
+	put_param(params, "REMOTE_ADDR", "127.0.0.1");
+	put_param(params, "HTTP_USER_AGENT", "supervisor");
+}
+
 static bool send_record(int fd, uint8_t type, const void *content, size_t bytes)
 {
 	uint8_t header[FCGI_HEADER_BYTES];
@@ -58,10 +67,12 @@ bool fastcgi_ask(int fd, const struct fastcgi_call *call)
 	static struct params params;
 	const uint8_t begin[FCGI_BODY_BYTES] = {0, FCGI_RESPONDER};
 	char uri[PARAMS_MAX / 2], length[24];
-	const char *name = strrchr(call->script, '/');
+	const char *name =
+		call->host ? call->script + strlen(call->root) : strrchr(call->script, '/');
 
 	params = (struct params){.used = 0};
-	snprintf(uri, sizeof(uri), "%s%s%s", name, *call->query ? "?" : "", call->query);
+	snprintf(uri, sizeof(uri), "%s%s%s", call->host ? call->page : name,
+		 *call->query ? "?" : "", call->query);
 	snprintf(length, sizeof(length), "%zu", call->body_bytes);
 	put_param(&params, "GATEWAY_INTERFACE", "CGI/1.1");
 	put_param(&params, "SERVER_PROTOCOL", "HTTP/1.1");
@@ -73,6 +84,8 @@ bool fastcgi_ask(int fd, const struct fastcgi_call *call)
 	put_param(&params, "QUERY_STRING", call->query);
 	if (call->root)
 		put_param(&params, "DOCUMENT_ROOT", call->root);
+	if (call->host)
+		put_visitor(&params, call->host);
 	if (call->body)
 		put_param(&params, "CONTENT_LENGTH", length);
 	if (params.full) {

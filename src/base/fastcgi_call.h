@@ -12,6 +12,8 @@ struct fastcgi_call {
 	const char *root;   /* DOCUMENT_ROOT; NULL: not said */
 	const char *body;   /* is sent by POST; NULL: GET */
 	size_t body_bytes;
+	/* As if a visitor of that site had asked for that path; the script is below `root` then. NULL: not. */
+	const char *host, *page;
 };
 
 /* False with errno; E2BIG: the parameters are too long. */

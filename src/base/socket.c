@@ -26,6 +26,26 @@ int socket_connect(const char *path)
 	return -1;
 }
 
+int socket_reserved(in_addr_t from, int flags)
+{
+	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
+	struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = from};
+
+	if (fd < 0)
+		return -1;
+	for (int port = IPPORT_RESERVED - 1; port >= IPPORT_RESERVED / 2; port--) {
+		own.sin_port = htons((uint16_t)port);
+		if (bind(fd, (const struct sockaddr *)&own, sizeof(own)) == 0)
+			return fd;
+		if (errno != EADDRINUSE)
+			break;
+	}
+	const int error = errno;
+	close(fd);
+	errno = error;
+	return -1;
+}
+
 bool socket_send_all(int fd, const void *data, size_t bytes)
 {
 	for (const uint8_t *at = data; bytes > 0;) {

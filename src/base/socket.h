@@ -2,12 +2,16 @@
 #ifndef SUPERVISOR_BASE_SOCKET_H
 #define SUPERVISOR_BASE_SOCKET_H
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
 /* A blocking stream to whoever listens at that path. -1 with errno. */
 int socket_connect(const char *path);
+/* A TCP socket at the address `from`, with a port below 1024: by that others know that it is root's.
+ * `flags`: of socket(2). -1 with errno. */
+int socket_reserved(in_addr_t from, int flags);
 /* Of a connected, blocking stream socket: as many bytes as it takes, whatever signals come. False
  * with errno; EPIPE comes without a signal. */
 bool socket_send_all(int fd, const void *data, size_t bytes);

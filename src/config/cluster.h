@@ -101,6 +101,7 @@ struct cluster_share {
 	struct words headers;  /* "NAME: VALUE" that its answers have, "NAME:" that they have not */
 	uint32_t mail_limit;   /* messages in an hour; 0: it sends none */
 	const char *mail_from; /* whom they come from for mail servers */
+	struct words warm_up;  /* pages that a php node makes before it is ready */
 	struct words cron;     /* scheduled tasks, each a line of src/config/cron.h */
 	struct words ssh_keys; /* who may send files and fetch them: "TYPE BASE64" */
 	uint32_t cache_ms;     /* browsers keep files for so long without asking; 0: not said */

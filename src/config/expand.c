@@ -188,6 +188,7 @@ static bool read_shares(const struct expander *e, struct value *value)
 		const struct cluster_share *share = &cluster->share[(i + first) % count];
 		if ((strcmp(name, "shares.database") == 0 && !share->database) ||
 		    (strcmp(name, "shares.cron") == 0 && share->cron.count == 0) ||
+		    (strcmp(name, "shares.warm-up") == 0 && share->warm_up.count == 0) ||
 		    (strcmp(name, "shares.ssh") == 0 && share->ssh_keys.count == 0))
 			continue;
 		good = strcmp(name, "ports") == 0 ? add_number(e, value, share->port)
@@ -436,6 +437,7 @@ static const struct variable {
 	{"sites", CLUSTER, LIST, .read = read_shares},
 	{"shares.database", CLUSTER, LIST, .read = read_shares},
 	{"shares.cron", CLUSTER, LIST, .read = read_shares},
+	{"shares.warm-up", CLUSTER, LIST, .read = read_shares},
 	{"shares.ssh", CLUSTER, LIST, .read = read_shares},
 	{"address.", CLUSTER, VALUE, .read = read_address},
 	{"nodes.", CLUSTER, LIST, .read = read_nodes},
@@ -459,6 +461,7 @@ static const struct variable {
 	{"share.no-php", SHARE, WORDS, .at = AT(no_php)},
 	{"share.closed", SHARE, WORDS, .at = AT(closed)},
 	{"share.cron", SHARE, WORDS, .at = AT(cron)},
+	{"share.warm-up", SHARE, WORDS, .at = AT(warm_up)},
 	{"share.ssh-keys", SHARE, WORDS, .at = AT(ssh_keys)},
 	{"share.root", SHARE, TEXT, .at = AT(root)},
 	{"share.balance", SHARE, TEXT, .at = AT(balance)},

@@ -80,15 +80,19 @@ static bool set_listen_from(struct service_reader *reader, const struct place *p
 	if (words->count > LISTEN_FROM_MAX)
 		return place_wrong(place, "found %zu addresses, expected at most %d", words->count,
 				   LISTEN_FROM_MAX);
+	def->listen_from_count = 0;
+	def->listen_from_root = false;
 	def->listen_from =
 		arena_alloc(reader->loader->arena, words->count * sizeof(*def->listen_from));
 	if (!def->listen_from)
 		return place_wrong(place, "out of memory");
 	for (size_t i = 0; i < words->count; i++) {
-		if (!value_ipv4(place, words->word[i], &def->listen_from[i]))
+		if (strcmp(words->word[i], "root") == 0)
+			def->listen_from_root = true;
+		else if (!value_ipv4(place, words->word[i],
+				     &def->listen_from[def->listen_from_count++]))
 			return false;
 	}
-	def->listen_from_count = words->count;
 	return true;
 }
 
@@ -378,8 +382,8 @@ const struct key service_keys[] = {
 	 .at = DEF(linger_ms), .needs = "when"},
 	{"listen", "a socket that is kept over its restarts: tcp 0.0.0.0:80, udp …, unix /PATH",
 	 REPEATS | NO_GROUP, .service = set_listen},
-	{"listen-from", "IPv4 addresses that may reach its sockets; default all", NO_GROUP,
-	 .service = set_listen_from},
+	{"listen-from", "IPv4 addresses that may reach its sockets, and root; default all",
+	 NO_GROUP, .service = set_listen_from},
 	{"listen-group", "whose members may open its sockets with a path", ONE | NO_GROUP,
 	 .at = DEF(listen_gid), .service = set_listen_group},
 	{"ready",

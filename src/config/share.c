@@ -168,6 +168,16 @@ static bool is_site_path(const struct place *place, const char *text)
 	       (!strpbrk(text, "\"\\") || place_expected(place, text, "no \" and no \\ in it"));
 }
 
+static bool is_page(const struct place *place, const char *text)
+{
+	const char *ending = strrchr(text, '.');
+
+	if (strcmp(text, "/") != 0 && (text[0] != '/' || !ending || strcmp(ending, ".php") != 0))
+		return place_expected(place, text,
+				      "/ or the path of a script, such as /shop/index.php");
+	return is_site_path(place, text);
+}
+
 static bool set_root(struct parser *parser, const struct place *place, const char *value)
 {
 	if (strcmp(value, "/") != 0)
@@ -372,6 +382,8 @@ const struct key share_keys[] = {
 	 KIND_BOOL, .at = AT(database)},
 	{"balance", "which php node is asked for its pages; default as at the top of the file", 0,
 	 KIND_WORD, .at = AT(balance), .words = BALANCE_WORDS},
+	{"warm-up", "pages that a php node makes before it gets visitors: / or scripts", REPEATS,
+	 .at = AT(warm_up), .each = is_page},
 	{"cron", "a scheduled task, a line of a crontab: */5 * * * * php wp-cron.php", REPEATS,
 	 .set = set_cron},
 	{"ssh-key", "the public key of somebody who may send and fetch its files by SFTP and rsync",

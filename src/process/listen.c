@@ -48,11 +48,17 @@ static int set_options(int fd, const struct listen_def *def)
  * A packet filter on the listening socket itself: a stranger's SYN is dropped as if nobody were
  * there. The accepted sockets inherit it. Locked, since the service owns the socket as well and
  * could take the filter off again. The source address stands at offset 12 of the IPv4 header (RFC
- * 791).
+ * 791), the source port at the beginning of what follows it.
  */
 static int admit(int fd, const struct service_def *owner)
 {
-	struct sock_filter code[LISTEN_FROM_MAX + 3];
+	struct sock_filter code[LISTEN_FROM_MAX + 6];
+	const struct sock_filter root[] = {
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, INADDR_LOOPBACK, 0, 2),
+		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 0),
+		BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, IPPORT_RESERVED, 0, 1),
+	};
+	const size_t more = owner->listen_from_root ? sizeof(root) / sizeof(root[0]) : 0;
 	size_t count = owner->listen_from_count, used = 0;
 	if (count == 0)
 		return 0;
@@ -61,7 +67,9 @@ static int admit(int fd, const struct service_def *owner)
 	for (size_t i = 0; i < count; i++)
 		code[used++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K,
 							    ntohl(owner->listen_from[i].s_addr),
-							    (uint8_t)(count - i), 0);
+							    (uint8_t)(count - i + more), 0);
+	for (size_t i = 0; i < more; i++)
+		code[used++] = root[i];
 	code[used++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0);
 	code[used++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, UINT32_MAX);
 	struct sock_fprog program = {.len = (unsigned short)used, .filter = code};

@@ -48,6 +48,7 @@ int https_worker(int argc, char **argv);
 int passwords_worker(int argc, char **argv);
 int pause_worker(int argc, char **argv);
 int visitors_worker(int argc, char **argv);
+int warm_up_worker(int argc, char **argv);
 int cron_worker(int argc, char **argv);
 int ssh_worker(int argc, char **argv);
 int ssh_forward_worker(int argc, char **argv);

@@ -87,6 +87,7 @@ balance = sticky
 address = nfs
 port = {port_d}
 root = /public
+warm-up = /missing.php / /shop/first.php
 rewrite = front-controller
 [share e.example]
 address = nfs
@@ -148,12 +149,13 @@ class Site:
         programs = Programs(os.path.join(self.place, "programs"), "image-web", "image-php")
         for root in programs.roots:
             programs.gather(root / "usr/lib/lighttpd", pathlib.Path(self.place, "modules"))
-        for folder in ("lighttpd", "access-log", "passwords", "php-cgi"):
+        for folder in ("lighttpd", "access-log", "passwords", "php-cgi", "warm-up"):
             files.update(shipped(folder, self.place, self.port, programs))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))
             shutil.chown(os.path.join(self.place, name), owner)
-        self.supervised = Supervised({}, "log lighttpd access-log@%{shares} %{passwords} php-cgi@%{shares}", files=files, extra=["--node=php1"])
+        services = "log lighttpd access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
+        self.supervised = Supervised({}, services, files=files, extra=["--node=php1"])
         for share, user in (("a.example", 800), ("b.example", 1001), ("c.example", 800), ("d.example", 800), ("e.example", 800)):
             self.file(share, "index.php", TELL)
             self.file(share, "name.txt", share)

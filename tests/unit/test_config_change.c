@@ -247,6 +247,7 @@ static void a_site_is_nobody_elses_business(void **state)
 		{"", SITE, SITE "workers = 3\n", "", "~php-cgi@c.example", ""},
 		{"", SITE, SITE "php = date.timezone=UTC\n", "", "~php-cgi@c.example", ""},
 		{"", SITE, SITE "cron = @daily php x.php\n", "", "+cron@c.example", ""},
+		{"", SITE, SITE "warm-up = / /a.php\n", "", "+warm-up@c.example", ""},
 		{"", SITE, SITE "port = 2345\n", "", "~php-cgi@c.example", "~access-log@c.example"},
 		{"", "[share c.example]\naddress = nfs-a\nuser = 1004\n", SITE,
 		 "~share-owner@c.example", "~php-cgi@c.example", ""},

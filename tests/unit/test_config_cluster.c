@@ -519,6 +519,15 @@ static const struct refused refused[] = {
 	    "c:23: seed: found \"site/../a\", expected an absolute path without //, . and .."),
 	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nnfs = next\n",
 	    "c:23: nfs: found \"next\", expected one-server or nearest"),
+	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nwarm-up = / /about-us\n",
+	    "c:23: warm-up: found \"/about-us\", expected / or the path of a script, such as "
+	    "/shop/index.php"),
+	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nwarm-up = https://a/index.php\n",
+	    "c:23: warm-up: found \"https://a/index.php\", expected / or the path of a script, "
+	    "such as /shop/index.php"),
+	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nwarm-up = /../b/index.php\n",
+	    "c:23: warm-up: found \"/../b/index.php\", expected an absolute path without //, . and "
+	    ".."),
 	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\ncron = @reboot php x\n",
 	    "c:23: cron: found \"@reboot\", expected @hourly, @daily, @weekly, @monthly, @yearly, "
 	    "or five fields"),

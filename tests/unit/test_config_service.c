@@ -423,6 +423,8 @@ static const struct refused refused[] = {
 	ROW("listen-from = 10.0.0.1", "listen-from: found without listen, expected both"),
 	ROW("listen-from = 10.0.0.1\nlisten = tcp [::]:80",
 	    "listen-from: found with a socket that is not IPv4"),
+	ROW("listen-from = root\nlisten = tcp 0.0.0.0:80",
+	    "listen-from: found no address, expected one or more"),
 	ROW("listen-from = 10.0.0.1/24\nlisten = tcp 0.0.0.0:80",
 	    "listen-from: found \"10.0.0.1/24\", expected an IPv4 address of a host"),
 	ROW("listen = sctp 0.0.0.0:80", "listen: found \"sctp\", expected tcp, udp or unix"),

@@ -19,6 +19,7 @@
 
 #include <cmocka.h>
 
+#include "src/base/socket.h"
 #include "src/process/listen.h"
 #include "tests/unit/own_network.h"
 
@@ -200,6 +201,46 @@ static void test_strangers_are_not_let_in(void **state)
 	listen_end(&table);
 }
 
+static bool is_let_in(int client, const struct listen_def *target, int wait_ms)
+{
+	struct pollfd answer = {.fd = client, .events = POLLOUT};
+
+	(void)connect(client, (const struct sockaddr *)&target->address, target->address_length);
+	const bool answered = poll(&answer, 1, wait_ms) == 1 && answer.revents == POLLOUT;
+	close(client);
+	return answered;
+}
+
+/* A site's pages are on the same machine, and must not reach the workers of another site. */
+static void test_root_of_this_machine_may_be_let_in(void **state)
+{
+	(void)state;
+	if (geteuid() != 0 || !may_filter())
+		skip();
+	struct in_addr friend = {htonl(INADDR_LOOPBACK + 6)};
+	for (int root = 0; root <= 1; root++) {
+		struct service_def owner = {.name = "x",
+					    .listen_from = &friend,
+					    .listen_from_count = 1,
+					    .listen_from_root = root};
+		struct listen_table table = {0};
+		struct listen_def def = inet_def("tcp 127.0.0.1:0", SOCK_STREAM, "127.0.0.1", 0);
+		const struct listen_def target = inet_def(
+			"", SOCK_STREAM, "127.0.0.1", port_of(listen_get(&table, &def, &owner)));
+		assert_int_equal(is_let_in(socket_reserved(htonl(INADDR_LOOPBACK), SOCK_NONBLOCK),
+					   &target, root ? 10000 : 200),
+				 root);
+		assert_true(
+			is_let_in(socket_reserved(friend.s_addr, SOCK_NONBLOCK), &target, 10000));
+		assert_false(is_let_in(socket_reserved(htonl(INADDR_LOOPBACK + 1), SOCK_NONBLOCK),
+				       &target, 200));
+		assert_false(
+			is_let_in(socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), &target, 200));
+		listen_begin(&table);
+		listen_end(&table);
+	}
+}
+
 static void test_unix_sockets(void **state)
 {
 	(void)state;
@@ -274,6 +315,7 @@ int main(void)
 		cmocka_unit_test(test_ipv6_only),
 		cmocka_unit_test(test_a_taken_port_is_said),
 		cmocka_unit_test(test_strangers_are_not_let_in),
+		cmocka_unit_test(test_root_of_this_machine_may_be_let_in),
 		cmocka_unit_test(test_unix_sockets),
 		cmocka_unit_test(test_limits),
 	};
