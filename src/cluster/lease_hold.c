@@ -378,6 +378,17 @@ static uint64_t free_time(const struct leases *l, const struct lease *lease, uin
 	return nth_largest(until, l->voter_count, l->voter_count - majority(l) + 1);
 }
 
+/* When the last refusal of the present question runs out; 0: there is none. */
+static uint64_t refused_until(const struct leases *l, const struct lease *lease)
+{
+	uint64_t last_ms = 0;
+
+	for (size_t v = 0; v < l->voter_count; v++)
+		if ((lease->refused >> v & 1) && lease->vote[v].refused_until_ms > last_ms)
+			last_ms = lease->vote[v].refused_until_ms;
+	return last_ms;
+}
+
 static void give_up(struct lease_pass *p, size_t i)
 {
 	struct leases *l = p->l;
@@ -430,9 +441,15 @@ void hold_refused(struct lease_pass *p, size_t i, uint16_t voter, const struct l
 		lease->vote[v].yes_ms = 0;
 		settle(p, i);
 	}
-	if (lease->state == LEASE_ASKING && p->now >= lease->urgent_until_ms &&
-	    bits(lease->refused) > l->voter_count - majority(l))
+	if (lease->state != LEASE_ASKING || p->now < lease->urgent_until_ms)
+		return;
+	/* Voters heard a dead holder's last question at different moments: they are asked again as soon
+	 * as its time is over for all of them. */
+	const uint64_t over_ms = refused_until(l, lease) + 1;
+	if (bits(lease->refused) > l->voter_count - majority(l))
 		give_up(p, i);
+	else if (over_ms < lease->stamp_ms + l->timers.retry_ms)
+		lease->ask_due_ms = over_ms;
 }
 
 /* --- asking */
@@ -476,7 +493,7 @@ static void ask_again(struct lease_pass *p, size_t i)
 	struct lease *lease = &p->l->lease[i];
 
 	if (lease->state == LEASE_ASKING && p->now >= lease->urgent_until_ms &&
-	    (lease->refused || ++lease->unanswered >= QUESTIONS)) {
+	    (refused_until(p->l, lease) > p->now || ++lease->unanswered >= QUESTIONS)) {
 		give_up(p, i);
 		return;
 	}

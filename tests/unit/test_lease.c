@@ -265,6 +265,32 @@ static void who_is_given_up_is_not_waited_for_when_it_dies(void **state)
 	end(w);
 }
 
+/* On a busy host some voters hear the last question later than the heir hears the last word, and refuse
+ * him for some milliseconds more. He had waited for the vote of the dead one then, and backed off. */
+static void a_refusal_for_a_moment_costs_that_moment(void **state)
+{
+	uint64_t worst = 0;
+
+	(void)state;
+	for (unsigned seed = 1; seed <= 200; seed++) {
+		struct world *w = world_make(seed, 5, 5, 1);
+		for (size_t i = 0; i < 5; i++) {
+			world_boot(w, i);
+			world_ready(w, i, 0, i < 2);
+		}
+		world_run(w, 2000 + dice(w, 250));
+		const uint32_t usual_us = w->delay_us;
+		w->delay_us = 60 * MS;
+		step(w, 0, (struct lease_event){.type = LEASE_PAUSE, .eligible = false});
+		w->delay_us = usual_us;
+		world_kill(w, 0);
+		const uint64_t gap = until_held(w, 0, 1, 5000);
+		worst = gap > worst ? gap : worst;
+		end(w);
+	}
+	assert_in_range(worst, 1000, 1200);
+}
+
 static void without_a_majority_nobody(void **state)
 {
 	struct world *w = settled(5, 5);
@@ -543,6 +569,7 @@ int main(void)
 		cmocka_unit_test(who_is_given_up_renews_nothing),
 		cmocka_unit_test(who_may_have_to_give_way_spends_its_time_before),
 		cmocka_unit_test(who_is_given_up_is_not_waited_for_when_it_dies),
+		cmocka_unit_test(a_refusal_for_a_moment_costs_that_moment),
 		cmocka_unit_test(without_a_majority_nobody),
 		cmocka_unit_test(one_way_cuts),
 		cmocka_unit_test(a_node_that_hung_wakes_up),

@@ -520,11 +520,14 @@ static void refused_for_one_that_is_dead(void **state)
 	hear(1, RELEASE_OF(1, 0), 5000); /* as the heir it does not take no for an answer */
 	hear(1, no, 5001);
 	hear(2, no, 5001);
-	assert_int_equal(one.lease[0].state, LEASE_ASKING);
-	event((struct lease_event){.type = LEASE_TIME}, 5500);
+	/* Refusals that have run out are as no answer: it asks three times. */
+	for (uint64_t ms = 5500; ms <= 6500; ms += 500) {
+		assert_int_equal(one.lease[0].state, LEASE_ASKING);
+		event((struct lease_event){.type = LEASE_TIME}, ms);
+	}
 	assert_int_equal(one.lease[0].state, LEASE_READY);
 	assert_int_equal(one.lease[0].holder, LEASE_NONE);
-	assert_true(lease_next_ms(&one) > 5500);
+	assert_true(lease_next_ms(&one) > 6500);
 }
 
 static unsigned requests(uint16_t to)
