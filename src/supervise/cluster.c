@@ -15,7 +15,7 @@
 
 /* Pages that have waited for a sick disk get their answers from the peer's before the addresses move.
  * Else they would wait for the one and then for the other. */
-#define CATCH_UP_MS 1500
+#define CATCH_UP_MS 4000
 
 static struct cluster_view view;
 /* The gossip process, as far as it has been told. */
