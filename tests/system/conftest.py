@@ -3,11 +3,14 @@ a file is made in one worker, which runs all tests of that file.
 """
 
 import os
+import re
 import zlib
 
 import pytest
 
 from supervised import SANITIZED
+
+SHARES_A_FIXTURE = 'scope="module"|from test_web_server import .*site'
 
 
 @pytest.fixture(params=[os.geteuid() == 0] if SANITIZED else [False, True], ids=lambda inside: "namespace" if inside else "process")
@@ -18,7 +21,7 @@ def namespace(request):
 
 @pytest.hookimpl(tryfirst=True)  # xdist reads the groups in the same hook
 def pytest_collection_modifyitems(items):
-    together = {path for path in {item.path for item in items} if 'scope="module"' in path.read_text(encoding="utf-8")}
+    together = {path for path in {item.path for item in items} if re.search(SHARES_A_FIXTURE, path.read_text(encoding="utf-8"))}
     for item in items:
         if item.path in together:
             item.add_marker(pytest.mark.xdist_group(item.path.name))

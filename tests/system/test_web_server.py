@@ -26,6 +26,7 @@ from unpacked import Programs
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="the web server and the sites have users of their own"),
     pytest.mark.skipif(SANITIZED, reason="it is about other programs"),
+    pytest.mark.skipif(TOP.startswith("/tmp/"), reason="services with a /tmp of their own do not find a checkout there"),
 ]
 
 CLUSTER = """cluster = testing
