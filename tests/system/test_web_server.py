@@ -20,7 +20,7 @@ import time
 
 import pytest
 
-from supervised import SANITIZED, TOP, Supervised, free_port, wait_for
+from supervised import SANITIZED, TOP, Supervised, bound, free_port, wait_for
 from unpacked import Programs
 
 pytestmark = [
@@ -217,17 +217,15 @@ class Site:
 
 
 def free_port_below(limit):
-    """A share's port is below those that the kernel gives to outgoing connections."""
+    """A share's port is below those that the kernel gives to outgoing connections. It stays bound, as that of free_port() does."""
+    holder = socket.socket()
     for port in range(limit - 1 - os.getpid() % 5000, 1024, -1):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.2", port))
-            if port not in given:
-                given.add(port)
-                return port
+        with contextlib.suppress(OSError):
+            holder.bind(("127.0.0.2", port))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # only now: nobody else had it
+            bound.append(holder)
+            return port
     raise AssertionError("no free port")
-
-
-given = set()
 
 
 @pytest.fixture(scope="module")
