@@ -18,6 +18,7 @@
 #include "src/supervise/denials.h"
 #include "src/supervise/filters.h"
 #include "src/supervise/links.h"
+#include "src/supervise/live.h"
 #include "src/supervise/log_link.h"
 #include "src/supervise/main_process.h"
 #include "src/supervise/ready.h"
@@ -834,6 +835,7 @@ static void error_ready(struct watch *watch, uint32_t events)
 				 sizeof(instance->reason));
 		return; /* the exit follows, and is what counts */
 	}
+	live_executing(instance);
 	if (instance->purpose != RUN_START || def->kind != SERVICE_DAEMON)
 		return;
 	if (prefork_is(instance))

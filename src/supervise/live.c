@@ -42,16 +42,32 @@ static bool same_ports(const struct cage *a, const struct cage *b)
 	       same_words(&a->denied_ports, &b->denied_ports);
 }
 
-void live_change(const struct instance *instance, const struct service_def *before)
+/* Those that `before` had not; all, without one. */
+static void write_files(const struct service_def *now, const struct service_def *before)
 {
-	const struct service_def *now = instance->def;
-
 	for (size_t i = 0; i < now->template_count; i++) {
 		const struct template_def *template = &now->template[i];
-		if (template->live && !is_there(before, template) &&
+		if (template->live && !(before && is_there(before, template)) &&
 		    template_write(template, now->name) < 0)
 			log_warn("%s: write %s", now->name, template->path);
 	}
+}
+
+void live_executing(struct instance *instance)
+{
+	if (instance->files_behind)
+		write_files(instance->def, NULL);
+	instance->files_behind = false;
+}
+
+void live_change(struct instance *instance, const struct service_def *before)
+{
+	const struct service_def *now = instance->def;
+
+	if (instance->error.fd >= 0)
+		instance->files_behind |= live_files_differ(before, now);
+	else
+		write_files(now, before);
 	if (!same_ports(&before->cage, &now->cage) && instance->cgroup_fd >= 0 &&
 	    ports_attach(&now->cage, instance->cgroup_fd) < 0)
 		log_warn("%s: change its ports", now->name);

@@ -10,6 +10,11 @@
 /* Whether a live template says something else. */
 bool live_files_differ(const struct service_def *before, const struct service_def *now);
 /* The service runs, and has another definition than `before`, which the same process does for. */
-void live_change(const struct instance *instance, const struct service_def *before);
+void live_change(struct instance *instance, const struct service_def *before);
+/*
+ * Its command is being executed. Until now that process could write the files, as they were
+ * when it was made: what has changed since is written here.
+ */
+void live_executing(struct instance *instance);
 
 #endif

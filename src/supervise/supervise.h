@@ -74,6 +74,7 @@ struct instance {
 	enum purpose purpose;	/* which command that is */
 	int end_status;		/* of its last start command, as waitpid(2) has it */
 	struct watch error;	/* exec's result */
+	bool files_behind;	/* its live templates changed before that came (live.h) */
 	struct watch populated; /* cgroup.events */
 	struct watch demand[ON_DEMAND_SOCKETS_MAX]; /* LIFE_LISTENING: its sockets */
 	uint64_t idle_at_ms;  /* on demand: to be looked at whether it is used; 0: no */

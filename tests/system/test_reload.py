@@ -1,7 +1,11 @@
 """A new configuration under running services: what changed is changed, and nothing else."""
 
+import contextlib
+import ctypes
 import json
 import os
+import pathlib
+import select
 import signal
 import subprocess
 
@@ -479,6 +483,34 @@ def test_a_live_template_changes_under_the_service(namespace):
         wait_for("it has read it", lambda: os.path.exists(os.path.join(s.run, "read")) and text("read") == "two\n")
         assert text("plain") == "two\n" and pids(s) == before
         assert reload(s) == ({}, 2)
+
+
+@contextlib.contextmanager
+def held_at(path):
+    """Whoever opens that file waits, until the end of this. Gives a function that returns when somebody does."""
+    content_class, close_on_exec, add_mark, ask_before_open = 4, 1, 1, 0x10000  # of fanotify(7)
+    libc = ctypes.CDLL(None)
+    group = libc.fanotify_init(content_class | close_on_exec, os.O_RDONLY)
+    if group < 0:
+        pytest.skip("this kernel cannot hold who opens a file")
+    with open(group, "rb", buffering=0):
+        assert libc.fanotify_mark(group, add_mark, ctypes.c_uint64(ask_before_open), -1, path.encode()) == 0
+        yield lambda: wait_for(f"somebody to open {path}", lambda: select.select([group], [], [], 0)[0])
+
+
+def test_a_live_template_that_changes_while_its_service_is_being_started(namespace, tmp_path):
+    """The process that is to become the service writes the files, and knows only what they said when it was made."""
+    (tmp_path / "environment").write_text("")
+    services = {"late": SLEEPER + f"live-template = a.in -> @RUN@/file\nenvironment-file = {tmp_path}/environment\n"}
+    with Supervised(services, "late", namespace, {"services/late/a.in": "one\n"}) as s:
+        s.wait_state("late", "ready")
+        with held_at(f"{tmp_path}/environment") as somebody_waits:
+            assert s.ctl("kill", "late", "KILL").returncode == 0
+            somebody_waits()
+            s.write("services/late/a.in", "two\n")
+            assert "updated late" in s.ctl("reload").stdout
+        s.wait_state("late", "ready", starts=2)
+        assert pathlib.Path(s.run, "file").read_text() == "two\n"
 
 
 def test_who_a_node_is_does_not_change_while_it_runs(member):
