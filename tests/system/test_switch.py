@@ -520,6 +520,17 @@ def test_the_host_reaches_the_web_address_through_its_forward(with_host):
     assert switch.end()[0] == 0
 
 
+def test_a_browser_may_open_many_connections_while_the_switch_has_no_processor(with_host):
+    """One that finds no room asks again only after a second."""
+    port = free_port()
+    switch = with_host([f"--forward=127.0.0.1:{port}=10.77.0.100:80"], ("a", "b"))
+    with contextlib.ExitStack() as stack:
+        switch.process.send_signal(signal.SIGSTOP)
+        stack.callback(switch.process.send_signal, signal.SIGCONT)
+        for _ in range(30):
+            stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=10))
+
+
 def asks_for_a_connection(data):
     return data is not None and data[12:14] == b"\x08\0" and data[23] == 6 and data[47] & 0x12 == 2
 

@@ -206,6 +206,20 @@ static bool parse_endpoint(const char *text, size_t length, struct in_addr *addr
 	return inet_pton(AF_INET, copy, address) == 1;
 }
 
+/* Slirp listens with room for two connections: a third one of the same moment, as browsers make
+ * them, would be dropped and ask again after a second. It shows its sockets only to who polls. */
+static int make_room(int fd, int events, void *opaque)
+{
+	int listens = 0;
+	socklen_t size = sizeof(listens);
+
+	(void)events;
+	(void)opaque;
+	if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && listens)
+		listen(fd, SOMAXCONN);
+	return -1;
+}
+
 bool uplink_forward(struct uplink *uplink, const char *text)
 {
 	struct in_addr here, there;
@@ -228,6 +242,7 @@ bool uplink_forward(struct uplink *uplink, const char *text)
 			strerror(errno));
 		return false;
 	}
+	slirp_pollfds_fill(uplink->slirp, &(uint32_t){0}, make_room, NULL);
 	return true;
 }
 
