@@ -46,6 +46,7 @@
 #define UMOUNT_TIMEOUT_MS  4000
 #define UMOUNT_FORCE_MS	   2000
 #define SILENCE_MS	   6000 /* without an answer for that long: worth a line in the log */
+#define REPEATED_MS	   200	/* an announcement so soon after another one is the same */
 #define LOG_EVERY_TRIES	   20
 
 static void sleep_ms(int ms)
@@ -239,13 +240,19 @@ static int umount_share(const char *directory)
 	return 1;
 }
 
-/* The server has come up, here or elsewhere. The sooner each client shows itself, the sooner all of
- * them have claimed back their locks, and new ones are given. */
-static void server_announced(struct server_probe *probe, struct in_addr server)
+/*
+ * The server has come up, here or elsewhere. The sooner each client shows itself, the sooner all of
+ * them have claimed back their locks, and new ones are given.
+ *
+ * It says so four times within a tenth of a second, lest that gets lost. To follow each would take
+ * the processor from the very work that all wait for.
+ */
+static void server_announced(struct server_probe *probe, struct in_addr server, uint64_t *last_ms)
 {
-	unsigned cut = moved_cut(server, NFS_PORT);
-
-	if (cut > 0)
+	if (loop_now_ms() < *last_ms + REPEATED_MS)
+		return;
+	*last_ms = loop_now_ms();
+	if (moved_cut(server, NFS_PORT) > 0)
 		log_info("%s has moved: connecting anew", inet_ntoa(server));
 	if (server_probe_ask(probe))
 		log_info("%s is announced: asking anew", inet_ntoa(server));
@@ -294,6 +301,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 {
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
+	uint64_t announced_ms = 0;
 	const int arp = moved_listen(own);
 
 	while (!stuck) {
@@ -331,7 +339,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			requests = (struct stuck){0};
 		}
 		if (wait[2].revents != 0 && moved_announced(arp, server))
-			server_announced(probe, server);
+			server_announced(probe, server, &announced_ms);
 	}
 	if (arp >= 0)
 		close(arp);
