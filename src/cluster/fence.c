@@ -175,6 +175,10 @@ static void give_up(struct fence_stepping *s)
 
 static void lose(struct fence_stepping *s)
 {
+	if (fence_has_yielded(&s->f->kept) && s->now < s->f->lets_go_until_ms) {
+		s->f->defeated = true;
+		return;
+	}
 	fence_set_state(s, FENCE_LOST);
 	fence_act(s, FENCE_RESET);
 }
@@ -410,6 +414,8 @@ static void follow_campaign(struct fence_stepping *s)
 		return;
 	}
 	if (fence_gives_way(f)) {
+		if (!f->kept.yielded)
+			f->lets_go_until_ms = s->now + f->timers.courtesy_ms;
 		fence_yield(s);
 		return;
 	}
@@ -871,6 +877,8 @@ uint64_t fence_next_ms(const struct fence *fence)
 		next = fence->ask_due_ms;
 	if (fence->patient_until_ms != 0 && fence->patient_until_ms < next)
 		next = fence->patient_until_ms;
+	if (fence_has_yielded(&fence->kept) && fence->defeated && fence->lets_go_until_ms < next)
+		next = fence->lets_go_until_ms;
 	if (fence_waits(fence) && fence->wait_until_ms < next)
 		next = fence->wait_until_ms;
 	if (is_gone(fence, UINT64_MAX) && fence->doubt_until_ms < next)

@@ -72,7 +72,8 @@
  *     silent, too, campaigns at once. Who has won and cannot cut the link within act_ms, or finds
  *     its own disk silent, gives its votes back. None of this happens without the other one being
  *     there, and able: it would help nobody. Whose disk answers again gives the link a moment to
- *     come back before it asks.
+ *     come back before it asks. Who gives way resets no sooner than courtesy_ms after that, as if
+ *     the news of the victory were late: its leases are let go by then, and need not run out.
  * 16. Who yields leaves the right to go on to the other one, who needs no votes then. If both have
  *     yielded, it is the one's who did so first, since the other one knew; and if neither knew, the
  *     preferred one's. So it is nobody's only while the two do not hear each other.
@@ -338,6 +339,7 @@ struct fence {
 	uint64_t claims_since_ms;	 /* 0: it has not come to that */
 	uint64_t patient_until_ms;	 /* facts.silent; 0: is not, or … */
 	bool impatient;			 /* … for longer than any disk that is well */
+	uint64_t lets_go_until_ms;	 /* it has given way, and does not reset before */
 	uint64_t act_until_ms;		 /* CUTTING */
 	bool peer_yielded;		 /* at this certificate … */
 	bool peer_leaves;		 /* … and has no later one that this node does not know */
@@ -368,7 +370,9 @@ uint64_t fence_next_ms(const struct fence *fence);
 
 /* Whether this node may write and serve: PAIRED or SOLO, or CUTTING because the peer's disk is
  * behind: DRBD has frozen nobody then, and with a disk like that the peer neither campaigns nor
- * writes, whatever becomes of the link. */
+ * writes, whatever becomes of the link. Or CUTTING because the peer has yielded (rule 16): it can
+ * go on only if this node yields in turn, so what is read here is current, and writers wait in
+ * DRBD. Not with strict reads, where this node has to wait. */
 bool fence_may_write(const struct fence *fence);
 /* Rule 12: there is no new certificate, since the watchdogs are not known to be there, and alike.
  */

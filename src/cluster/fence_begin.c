@@ -57,7 +57,10 @@ bool fence_may_write(const struct fence *fence)
 	const bool by_consent = fence->kept.state == FENCE_CUTTING &&
 				fence->kept.certificate.epoch != 0 && facts->known &&
 				!facts->connected && facts->up_to_date && facts->peer_outdated;
-	return fence->kept.state == FENCE_PAIRED || fence->kept.state == FENCE_SOLO || by_consent;
+	const bool as_heir = fence->kept.state == FENCE_CUTTING && !fence->kept.yielded &&
+			     facts->up_to_date && fence_inherits(fence) && !fence->timers.wait_ms;
+	return fence->kept.state == FENCE_PAIRED || fence->kept.state == FENCE_SOLO || by_consent ||
+	       as_heir;
 }
 
 bool fence_is_unequal(const struct fence *fence)

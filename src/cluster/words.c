@@ -151,7 +151,7 @@ const char *fence_text(const struct fence_view *fence, const char *peer, size_t 
 		snprintf(text, WORDS_BYTES,
 			 fence->waits ? "has won; strict-reads: waits until %s must have been reset"
 			 : fence->may_write
-				 ? "the disk of %s is behind by consent: goes on, and cuts the link"
+				 ? "%s has left it to this node: goes on, and cuts the link"
 				 : "has a majority, and cuts the link to %s",
 			 peer);
 		break;

@@ -53,6 +53,23 @@ static void who_gives_way_lets_its_leases_run_out(void **state)
 	assert_false(fence_lease_event(&f, &leases, 3100, &event));
 }
 
+/* Its peer has cut the link sooner than this node has hidden its addresses. */
+static void who_gives_way_has_a_moment_to_let_its_leases_go(void **state)
+{
+	(void)state;
+	struct fence f;
+	struct fence_message won = message(FENCE_WON, 1);
+	hang(&f);
+	fence_step(&f, &time_passes, 3000, &out);
+	hear_as(&f, 3100, 1, BOOT(1), &won);
+	assert_null(done(FENCE_RESET));
+	assert_true(fence_has_yielded(&f.kept));
+	fence_step(&f, &time_passes, 3200, &out);
+	assert_int_equal(fence_next_ms(&f), 3300);
+	fence_step(&f, &time_passes, 3300, &out);
+	assert_non_null(done(FENCE_RESET));
+}
+
 static void an_ordinary_stall_passes(void **state)
 {
 	(void)state;
@@ -181,6 +198,25 @@ static void what_both_have_given_up_is_the_first_ones(void **state)
 	assert_int_equal(f.kept.state, FENCE_SOLO);
 }
 
+/* To hide its address and show it again would only keep it from cutting the link. */
+static void whose_peer_has_yielded_serves_on_until_it_yields_itself(void **state)
+{
+	(void)state;
+	struct fence f;
+	struct fence_facts silent = unlinked;
+	silent.known = silent.silent = true;
+	pair(&f);
+	facts(&f, 1000, unlinked);
+	assert_false(fence_may_write(&f));
+	peer_yields(&f, 1010, FENCE_YIELDS_ABLE);
+	assert_int_equal(f.kept.state, FENCE_CUTTING);
+	assert_true(fence_may_write(&f));
+	fence_step(&f, &(struct fence_event){.type = FENCE_FACTS, .facts = silent}, 1500, &out);
+	fence_step(&f, &time_passes, 3500, &out);
+	assert_non_null(sent(1, FENCE_YIELD));
+	assert_false(fence_may_write(&f));
+}
+
 static void who_cannot_go_on_leaves_it_to_the_one_that_yielded_before(void **state)
 {
 	(void)state;
@@ -238,6 +274,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_disk_that_hangs_gives_way),
 		cmocka_unit_test(who_gives_way_lets_its_leases_run_out),
+		cmocka_unit_test(who_gives_way_has_a_moment_to_let_its_leases_go),
 		cmocka_unit_test(an_ordinary_stall_passes),
 		cmocka_unit_test(two_disks_that_hang_part_nobody),
 		cmocka_unit_test(whose_peer_gives_way_asks_at_once),
@@ -245,6 +282,7 @@ int main(void)
 		cmocka_unit_test(votes_that_come_late_are_nothing_to_a_disk_that_hangs),
 		cmocka_unit_test(who_has_no_disk_any_more_links_nobody),
 		cmocka_unit_test(what_both_have_given_up_is_the_first_ones),
+		cmocka_unit_test(whose_peer_has_yielded_serves_on_until_it_yields_itself),
 		cmocka_unit_test(who_cannot_go_on_leaves_it_to_the_one_that_yielded_before),
 		cmocka_unit_test(two_that_yield_at_once_leave_it_to_the_preferred_one),
 	};
