@@ -269,6 +269,7 @@ class Chaos:
             if not good or time.monotonic() >= end:
                 break
             count += 1
+            self.cluster.favour_data()
             good = run.one(fault, hold, peace)
         return count
 

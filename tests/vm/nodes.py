@@ -41,6 +41,7 @@ DEADLINE_S = 120
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
 FIRMWARE_S = 3
+NICE = 5
 
 
 def of_role(role):
@@ -187,6 +188,18 @@ class Cluster:
         process = self.state.process(node)
         process.send(signal.SIGSTOP)
         threading.Timer(FIRMWARE_S, process.send, [signal.SIGCONT]).start()
+
+    def favour_data(self):
+        """All wait for the data machines. In a real cluster each has a processor of its own; here it would get a third of one when all have
+        work. So the others step back: by their threads, and by their sessions where the kernel shares out among those."""
+        for node in of_role("php") + of_role("web"):
+            pid = self.state.process(node).pid()
+            with contextlib.suppress(OSError):
+                for thread in os.listdir(f"/proc/{pid}/task"):
+                    os.setpriority(os.PRIO_PROCESS, int(thread), NICE)
+                with open(f"/proc/{pid}/autogroup", "w", encoding="ascii") as file:
+                    file.write(str(NICE))
+            time.sleep(0.1)  # who is not root may change a session so often
 
     def image(self, role):
         return recipe.Cluster(self.state, BUILD, self.site, None, database=self.database).image(role)
