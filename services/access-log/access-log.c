@@ -88,7 +88,11 @@ static bool pass_on(const struct access_log *log, const char *lines, size_t byte
 	return false;
 }
 
-/* One portion of whole lines. 1: passed on; 0: there is none; -1: nobody takes it. */
+/*
+ * Passes on one portion of whole lines. 1: there were more than that; 0: no more; -1: nobody takes
+ * it. What comes meanwhile is not more: on a site that always has visitors there would be no end,
+ * and each portion keeps a PHP worker and waits for both disks.
+ */
 static int next(const struct access_log *log)
 {
 	static char text[AT_ONCE];
@@ -116,7 +120,7 @@ static int next(const struct access_log *log)
 	if (write(STDOUT_FILENO, text + begin, end - begin) < 0)
 		log_warn("our own log");
 	forget(log, data + (off_t)end);
-	return 1;
+	return n == AT_ONCE;
 }
 
 /* True: told to stop. Returns also when the file changes, or after so long. */
@@ -136,13 +140,12 @@ static bool wait_for(int signals, int changes, int ms)
 static void follow(const struct access_log *log, int signals, int changes)
 {
 	for (;;) {
-		const int passed = next(log);
+		const int more = next(log);
 
-		if (passed > 0)
+		if (more > 0)
 			continue;
-		if (passed < 0
-			    ? wait_for(signals, -1, RETRY_MS)
-			    : wait_for(signals, changes, -1) || wait_for(signals, -1, COLLECT_MS))
+		if (more < 0 ? wait_for(signals, -1, RETRY_MS)
+			     : wait_for(signals, changes, -1) || wait_for(signals, -1, COLLECT_MS))
 			break;
 	}
 	while (next(log) > 0)
