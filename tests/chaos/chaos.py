@@ -260,6 +260,16 @@ class Chaos:
         self.options = options
         self.cluster = nodes.Cluster(options.directory)
 
+    def rehearse(self):
+        """Each NFS address goes away and home again. What a machine runs for the first time is translated by the emulator, and the first
+        takeover would be measured for that."""
+        for home, service in nodes.HOME.items():
+            for node in (faults.other_data(home), home) if home in faults.DATA else ():
+                self.cluster.do(home, "lease", "move", service.partition("@")[2], node)
+                nodes.wait_for(f"{service} on {node}", lambda n=node, s=service: self.cluster.service(n, s)["state"] == "ready")
+                for share in SHARES:
+                    self.cluster.page("/who.php?json", share)
+
     def trouble(self, run):
         end = time.monotonic() + self.options.minutes * 60
         count, good = 0, True
@@ -332,6 +342,7 @@ class Chaos:
         try:
             self.cluster.up(*["--database"] if self.options.database else [])
             self.cluster.wait_home()
+            self.rehearse()
             with Run(self.cluster, self.options.clients, database=self.options.database) as run:
                 time.sleep(2)
                 count = self.trouble(run)
