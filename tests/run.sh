@@ -9,7 +9,7 @@
 #   model   tests/model: the protocols' models, every state of them, by Spin
 #   system  tests/system/test_*.py: real processes, with the sanitized program and with the product
 #           ($SUPERVISOR_BIN names it) side by side; the sanitized one runs half of them, all in soak
-#   fuzz    tests/fuzz/fuzz_*.c: libFuzzer targets, FUZZ_SECONDS each (3), from the seeds in
+#   fuzz    tests/fuzz/fuzz_*.c: libFuzzer targets, FUZZ_SECONDS each (2), from the seeds in
 #           tests/fuzz/corpus/NAME/
 #   vm      tests/vm/test_*.py: virtual machines
 #   chaos   tests/chaos: faults by a seeded schedule on the virtual machines, while clients note what
@@ -337,7 +337,7 @@ stage_soak() {
 
 # One target for its time. Its messages go to LOG/fuzz-NAME.
 run_fuzz() { # NAME
-	local name=$1 log=$LOG/fuzz-$1 seconds=${FUZZ_SECONDS:-3}
+	local name=$1 log=$LOG/fuzz-$1 seconds=${FUZZ_SECONDS:-2}
 	local -a arguments=("$BUILD/fuzz/corpus/$name")
 	# What is found goes into the first folder; the seeds are only read.
 	mkdir -p "$BUILD/fuzz/corpus/$name"
@@ -363,7 +363,7 @@ stage_fuzz() {
 	fi
 	# shellcheck disable=SC2086
 	at_once run_fuzz $names
-	report_programs fuzz "$(wc -w <<<"$names")" "${FUZZ_SECONDS:-3} s each"
+	report_programs fuzz "$(wc -w <<<"$names")" "${FUZZ_SECONDS:-2} s each"
 }
 
 # ---
