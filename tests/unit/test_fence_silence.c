@@ -198,20 +198,26 @@ static void what_both_have_given_up_is_the_first_ones(void **state)
 	assert_int_equal(f.kept.state, FENCE_SOLO);
 }
 
+/* Before the link was cut as it was told. */
+static void disk_falls_silent(struct fence *f, uint64_t now)
+{
+	struct fence_facts silent = unlinked;
+	silent.known = silent.silent = true;
+	fence_step(f, &(struct fence_event){.type = FENCE_FACTS, .facts = silent}, now, &out);
+}
+
 /* To hide its address and show it again would only keep it from cutting the link. */
 static void whose_peer_has_yielded_serves_on_until_it_yields_itself(void **state)
 {
 	(void)state;
 	struct fence f;
-	struct fence_facts silent = unlinked;
-	silent.known = silent.silent = true;
 	pair(&f);
 	facts(&f, 1000, unlinked);
 	assert_false(fence_may_write(&f));
 	peer_yields(&f, 1010, FENCE_YIELDS_ABLE);
 	assert_int_equal(f.kept.state, FENCE_CUTTING);
 	assert_true(fence_may_write(&f));
-	fence_step(&f, &(struct fence_event){.type = FENCE_FACTS, .facts = silent}, 1500, &out);
+	disk_falls_silent(&f, 1500);
 	fence_step(&f, &time_passes, 3500, &out);
 	assert_non_null(sent(1, FENCE_YIELD));
 	assert_false(fence_may_write(&f));
@@ -221,13 +227,11 @@ static void who_cannot_go_on_leaves_it_to_the_one_that_yielded_before(void **sta
 {
 	(void)state;
 	struct fence f;
-	struct fence_facts silent = unlinked;
-	silent.known = silent.silent = true;
 	pair(&f);
 	facts(&f, 1000, unlinked);
 	peer_yields(&f, 1010, FENCE_YIELDS_ABLE);
 	assert_int_equal(f.kept.state, FENCE_CUTTING); /* nobody else wants the votes */
-	fence_step(&f, &(struct fence_event){.type = FENCE_FACTS, .facts = silent}, 1500, &out);
+	disk_falls_silent(&f, 1500);
 	fence_step(&f, &time_passes, 3499, &out);
 	assert_int_equal(f.kept.state, FENCE_CUTTING);
 	fence_step(&f, &time_passes, 3500, &out);
