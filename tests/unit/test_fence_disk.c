@@ -154,6 +154,25 @@ static void a_disk_that_hardly_works_crawls(void **state)
 	assert_false(works(&crawl, &counts, &now_ms, 20, 15));
 }
 
+/* The turn in which it fell sick was lost for the work done before, and pages waited for that too. */
+static void it_takes_as_long_to_notice_whenever_it_begins(void **state)
+{
+	(void)state;
+	for (unsigned well = 1; well <= 2 * DISK_CRAWL_MS / DISK_LOOK_MS; well++) {
+		struct disk_crawl crawl = {0};
+		struct disk_counts counts = {.done = 1000, .waiting = 3};
+		uint64_t now_ms = 10000;
+
+		for (unsigned i = 0; i < well; i++) {
+			counts.done += 50;
+			counts.active_ms += DISK_LOOK_MS;
+			disk_crawl_look(&crawl, &counts, now_ms += DISK_LOOK_MS);
+		}
+		assert_false(works(&crawl, &counts, &now_ms, DISK_CRAWLS - 1, 2));
+		assert_true(works(&crawl, &counts, &now_ms, 1, 2));
+	}
+}
+
 /* A stall of 3 s in the middle of much work, and a site that hardly writes anything. */
 static void a_disk_that_stalls_or_has_nothing_to_do_does_not(void **state)
 {
@@ -185,6 +204,7 @@ int main(void)
 		cmocka_unit_test(a_disk_that_has_caught_up_is_well_also_if_more_is_asked_of_it),
 		cmocka_unit_test(a_disk_that_takes_long_is_slow_until_it_is_well_for_a_while),
 		cmocka_unit_test(a_disk_that_hardly_works_crawls),
+		cmocka_unit_test(it_takes_as_long_to_notice_whenever_it_begins),
 		cmocka_unit_test(a_disk_that_stalls_or_has_nothing_to_do_does_not),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
