@@ -143,9 +143,11 @@ static int mount_filesystem(const char *directory)
 	/*
 	 * localflocks: locks are those of the server that a share's clients all use; with
 	 * cluster-wide POSIX locks nfsd could not tell waiters that a lock is free.
+	 * barrier: unlike other filesystems, OCFS2 by itself never has a disk's cache flushed, not
+	 * for fsync(2) and not for its journal.
 	 */
 	snprintf(options, sizeof(options),
-		 "cluster_stack=" CLUSTER_STACK ",localflocks,localalloc=%d",
+		 "cluster_stack=" CLUSTER_STACK ",localflocks,barrier=1,localalloc=%d",
 		 window_mib(size_bytes));
 	if (mount(DRBD_DEVICE, directory, "ocfs2", MS_NOATIME | MS_NOSUID | MS_NODEV, options) <
 	    0) {

@@ -6,8 +6,10 @@ import os
 import random
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "vm"))
+import caches  # noqa: E402
 import disks  # noqa: E402
 from nodes import agent, wait_for  # noqa: E402
 
@@ -28,6 +30,7 @@ CLOCK_STEPS_S = (120, -120, 2 * 3600, -2 * 3600, 5 * 365 * 86400)
 FULL_BYTES = 64 * 1024  # what is left then is less than this
 FILL_S = 400  # an emulated machine on a busy host
 FILL_ROUNDS = 5
+WRITING_S = 8  # in which the clients are promised what a cache could lose
 
 
 class Fault:
@@ -249,6 +252,30 @@ def all_off():
     return Fault("power loss everywhere", list(NODES), lambda c: cut_power(c, *NODES), lambda c: power_on(c, *NODES), (1, 3), survived=False)
 
 
+def cut_power_and_caches(cluster, *nodes):
+    lost = [caches.Cache(cluster, node) for node in nodes]
+    time.sleep(WRITING_S)
+    cut_power(cluster, *nodes)
+    for cache in lost:
+        cache.lose()
+
+
+def lost_caches():
+    return Fault("power loss of both data machines and their disks' caches", list(DATA), lambda c: cut_power_and_caches(c, *DATA),
+                 lambda c: power_on(c, *DATA), (1, 3), survived=False)
+
+
+def lost_last_cache(node):
+    """What a machine writes for its peer DRBD flushes by itself, soon after. For one that is alone only the filesystem asks for that."""
+    other = other_data(node)
+
+    def do(cluster):
+        cut_power(cluster, other)
+        wait_for(f"{node} serves all", lambda: all(cluster.get("/?json", share)[0] == 200 for share in SHARES), HEAL_S)
+        cut_power_and_caches(cluster, node)
+    return Fault(f"power cut of {other}, then of {node} and its disk's cache", list(DATA), do, lambda c: power_on(c, *DATA), (1, 3), survived=False)
+
+
 def full_disk():
     """Through both data machines, until neither has more: each has some space reserved for itself, and takes more of it while the
     other one fills."""
@@ -328,6 +355,7 @@ def catalogue():
         "clock": [clock_step(node, seconds) for node in NODES for seconds in CLOCK_STEPS_S],
         "two": at_once(),
         "all": [all_off()],
+        "cache": [lost_caches(), *map(lost_last_cache, DATA)],
         "full": [full_disk()],
         "rolling": [rolling_restart()],
     }

@@ -8,7 +8,8 @@
  * on the console once the server has answered for both. It is killed at some point. As /init with
  * "check" it mounts the same disk and tells what is there. As /init with "full" it fills a new
  * filesystem with files in as many pieces as an inode has room for, deletes them, and tells how
- * much space came back; with "again" it waits for that on a filesystem that was left so.
+ * much space came back; with "again" it waits for that on a filesystem that was left so. With
+ * "direct" it writes the records as a database does, past the page cache into room reserved before.
  *
  * With "handles" it opens a directory by its handle, as nfsd does, while that directory is removed,
  * with nothing in the caches, again and again; "ROUND n" after each. When they wait for each other,
@@ -33,18 +34,19 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define RECORD_BYTES 512
-#define FOREVER	     "2147483647"
-#define KIB	     1024
-#define INODE_PIECES 243 /* what an inode of OCFS2 in a block of 4 KiB has room for */
-#define BLOCK	     (4 * KIB)
-#define LARGE	     (128 * KIB)
-#define LARGE_PIECES 200
-#define FILES	     3
-#define TAKEN_KIB    (unsigned)(FILES * LARGE_PIECES * (LARGE / KIB))
-#define BACK_S	     6 /* OCFS2 gives freed space back every 2 s */
-#define OPENERS	     12
-#define DELAYS	     16
+#define RECORD_BYTES   512
+#define DIRECT_RECORDS 1000
+#define FOREVER	       "2147483647"
+#define KIB	       1024
+#define INODE_PIECES   243 /* what an inode of OCFS2 in a block of 4 KiB has room for */
+#define BLOCK	       (4 * KIB)
+#define LARGE	       (128 * KIB)
+#define LARGE_PIECES   200
+#define FILES	       3
+#define TAKEN_KIB      (unsigned)(FILES * LARGE_PIECES * (LARGE / KIB))
+#define BACK_S	       6 /* OCFS2 gives freed space back every 2 s */
+#define OPENERS	       12
+#define DELAYS	       16
 
 static void finish(void)
 {
@@ -114,19 +116,41 @@ static void serve(void)
 	     "mount nfs4");
 }
 
+static void make_record(char record[RECORD_BYTES], int number)
+{
+	memset(record, '.', RECORD_BYTES);
+	record[snprintf(record, RECORD_BYTES, "%08d", number)] = '.';
+	record[RECORD_BYTES - 1] = '\n';
+}
+
+static void write_directly(void)
+{
+	static _Alignas(BLOCK) char record[RECORD_BYTES];
+	int log = open("/data/log", O_WRONLY | O_CREAT | O_DIRECT, 0644);
+
+	need(log >= 0 && fallocate(log, 0, 0, DIRECT_RECORDS * RECORD_BYTES) == 0 &&
+		     fsync(log) == 0,
+	     "reserve");
+	for (int i = 1; i <= DIRECT_RECORDS; i++) {
+		make_record(record, i);
+		need(write(log, record, RECORD_BYTES) == RECORD_BYTES && fdatasync(log) == 0,
+		     "write");
+		printf("ACKNOWLEDGED %d\n", i);
+		fflush(stdout);
+	}
+}
+
 static void write_for_ever(void)
 {
 	int log = open("/srv/log", O_WRONLY | O_CREAT | O_APPEND, 0644);
 
 	need(log >= 0, "open log");
 	for (int i = 1;; i++) {
-		char record[RECORD_BYTES + 1], from[64], to[64];
+		char record[RECORD_BYTES], from[64], to[64];
 
 		/* Small and then fsync: the client asks for it with FILE_SYNC in the WRITE itself.
 		 */
-		memset(record, '.', sizeof(record));
-		record[snprintf(record, sizeof(record), "%08d", i)] = '.';
-		record[RECORD_BYTES - 1] = '\n';
+		make_record(record, i);
 		need(write(log, record, RECORD_BYTES) == RECORD_BYTES && fsync(log) == 0, "append");
 		snprintf(from, sizeof(from), "/srv/new-%d", i);
 		snprintf(to, sizeof(to), "/srv/name-%d", i);
@@ -337,6 +361,8 @@ int main(int argc, char **argv)
 		full();
 	} else if (argc > 1 && strcmp(argv[1], "again") == 0) {
 		printf("BACK %u of %u\n", free_in_the_end(TAKEN_KIB), TAKEN_KIB);
+	} else if (argc > 1 && strcmp(argv[1], "direct") == 0) {
+		write_directly();
 	} else if (argc > 1 && strcmp(argv[1], "handles") == 0) {
 		open_what_is_removed();
 	} else {

@@ -228,11 +228,22 @@ def waits_to_write(cluster, node):
     return cluster.service(node, "drbd-primary")["state"] == "starting"
 
 
+def assert_promises_are_flushed(cluster, alone):
+    """None was: a host that lost its power took along what its disks' caches held. The chaos suite has that story (--only cache)."""
+    def flushes():
+        return int(cluster.read(alone, "/sys/block/vdb/stat").split()[15])
+    before, visitor = flushes(), clients.Client(78, cluster.port, "a.example", 0, ("append",) * 8, resident=False)
+    visitor.run()
+    assert all(attempt.promised for attempt in visitor.attempts)
+    assert flushes() - before >= len(visitor.attempts)
+
+
 def test_the_last_survivor_goes_on_by_itself_and_the_other_one_waits_for_it(cluster):
     before = visits(cluster)
     cluster.demo("kill", "data2")
     wait_for("data1 goes on alone", lambda: is_alone(cluster, "data1"))
     count_on(cluster, before)
+    assert_promises_are_flushed(cluster, "data1")
     before = visits(cluster)
     cluster.demo("kill", "data1")
     for node in of_role("data"):

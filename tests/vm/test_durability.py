@@ -109,12 +109,12 @@ def lines_until(machine, wanted, seconds):
     return text + (rest or b"").decode(errors="replace").replace("\r", "")
 
 
-def power_cut(parts, tmp_path, stock):
+def power_cut(parts, tmp_path, stock, mode="write"):
     """How much was acknowledged, and how many records and names were found afterwards."""
     archive, disk = tmp_path / "initrd", tmp_path / "disk"
     initrd(parts, archive, stock)
     format_disk(parts, disk)
-    text = lines_until(boot(parts, archive, disk, "write"), f"ACKNOWLEDGED {ENOUGH}\n", 180)
+    text = lines_until(boot(parts, archive, disk, mode), f"ACKNOWLEDGED {ENOUGH}\n", 180)
     acknowledged = [int(number) for number in re.findall(r"ACKNOWLEDGED (\d+)\n", text)]
     assert acknowledged and acknowledged[-1] >= ENOUGH, text[-2000:]
     text = lines_until(boot(parts, archive, disk, "check"), r"FOUND .*\n", 120)
@@ -135,6 +135,14 @@ def test_the_stock_module_is_seen_to_lose(parts, tmp_path):
     acknowledged, records, names = power_cut(parts, tmp_path, stock=True)
     print(f"acknowledged {acknowledged}, found {records} records and {names} names")
     assert records < acknowledged or names < acknowledged
+
+
+@with_stock_module
+@pytest.mark.parametrize("stock", [False, True])
+def test_what_a_database_has_written_into_reserved_room_survives_but_not_with_the_stock_module(parts, tmp_path, stock):
+    acknowledged, records, _ = power_cut(parts, tmp_path, stock, "direct")
+    print(f"acknowledged {acknowledged}, found {records} records")
+    assert (records < acknowledged) == stock
 
 
 def deleted_when_full(parts, tmp_path, stock):
