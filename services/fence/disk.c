@@ -7,15 +7,16 @@
 
 bool disk_counts_read(struct disk_counts *counts, const char *text)
 {
-	/* Of reads, writes, discards and flushes: how many were done is the first of each. */
-	uint64_t reads, writes, discards = 0, flushes = 0;
+	/* Of reads, writes and discards: how many were done is the first of each. A flush is part of
+	 * a write, and counted there. */
+	uint64_t reads, writes, discards = 0;
 	const int found = sscanf(text,
 				 "%" SCNu64 " %*u %*u %*u %" SCNu64 " %*u %*u %*u %" SCNu64
-				 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %*u %*u %*u %" SCNu64,
+				 " %" SCNu64 " %" SCNu64 " %" SCNu64,
 				 &reads, &writes, &counts->waiting, &counts->active_ms,
-				 &counts->taken_ms, &discards, &flushes);
+				 &counts->taken_ms, &discards);
 
-	counts->done = reads + writes + discards + flushes;
+	counts->done = reads + writes + discards;
 	return found >= 4;
 }
 

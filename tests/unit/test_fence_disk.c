@@ -14,7 +14,7 @@ static void counts_of_the_kernel_are_read(void **state)
 	struct disk_counts counts;
 
 	assert_true(disk_counts_read(&counts, " 10 1 2 3 20 4 5 6 7 800 900 30 8 9 11 40 12\n"));
-	assert_int_equal(counts.done, 100);
+	assert_int_equal(counts.done, 60); /* the 40 flushes are among the writes */
 	assert_int_equal(counts.waiting, 7);
 	assert_int_equal(counts.active_ms, 800);
 	assert_int_equal(counts.taken_ms, 900);
