@@ -564,6 +564,8 @@ class Cold(Bench):
 class Database(Bench):
     """The sites have a database: a page that asks it, on a new connection each time."""
 
+    rehearsed = False
+
     def up(self):
         self.cluster.up("--database")
 
@@ -576,16 +578,22 @@ class Database(Bench):
     def rehearse(self):
         """Each data machine has begun and ended a server since its boot: what runs for the first time is translated by the emulator, which
         takes longer than all else."""
-        for _ in range(2):
+        for _ in range(0 if self.rehearsed else 2):
             node = self.holder("db")
             heir = self.other(node)
             self.cluster.do(node, "lease", "move", "db", heir, timeout=60)
             nodes.wait_for("the next server", lambda name=heir: self.cluster.service(name, "database@db")["state"] == "ready")
+        self.rehearsed = True
+
+    def settled(self) -> str:
+        """The node whose server is the next to go."""
+        self.rehearse()
+        node: str = self.holder("db")
+        nodes.wait_for("a server that has settled", lambda: "connections" in self.cluster.service(node, "database-tend@db")["why"])
+        return node
 
     def case_moved(self, case):
-        self.rehearse()
-        node, client = self.holder("db"), self.asker()
-        nodes.wait_for("a server that has settled", lambda: "connections" in self.cluster.service(node, "database-tend@db")["why"])
+        node, client = self.settled(), self.asker()
 
         def move():
             self.cluster.do(node, "lease", "move", "db", self.other(node), timeout=60)
@@ -596,9 +604,9 @@ class Database(Bench):
         self.disturb(case, {"database moved on purpose": client}, node, None, move, detect=False)
 
     def case_killed(self, case):
-        self.rehearse()
-        node = self.holder("db")
+        node = self.settled()
         self.disturb(case, {"database: power cut": self.asker()}, node, None, self.kill(node))
+        self.rehearsed = False
         self.start_again(node)
 
     CASES = {"database-moved": case_moved, "database": case_killed}

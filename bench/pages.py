@@ -306,7 +306,7 @@ def pages(port: int, page: str, count: int, at_once: int = 1) -> Callable[[], ob
     return ask
 
 
-def beside(demo: Demo, local: Local, page: str, count: int) -> None:
+def beside(demo: Demo, local: Local, page: str, count: int, cold: int) -> None:
     """Cold and warm, in turns."""
     sites: dict[str, tuple[Local | Demo, Machines]] = {
         "local": (local, Machines({"local": local.process.pid()})),
@@ -321,13 +321,13 @@ def beside(demo: Demo, local: Local, page: str, count: int) -> None:
 
     for _, machines in sites.values():
         machines.learn_idle()
-    for _ in range(3):
+    for _ in range(cold):
         local.forget()
         measure("cold", "local", 1)
         for kind in ("cold", "warmed up"):
             demo.forget(warm_up=kind != "cold")
             measure(kind, "cluster", 1)
-    found["warmed up", "local"] = found["cold", "local"]
+    found["warmed up", "local"] = found.get(("cold", "local"), [])
     for who in [who for who in cookies if who[1]]:
         del cookies[who]  # warm pages are for visitors who came after the restart
     for name, (site, _) in sites.items():
@@ -337,7 +337,7 @@ def beside(demo: Demo, local: Local, page: str, count: int) -> None:
             measure("warm", name, 3)
     print(f"| {page} | local disk, s | cluster, s | times | its processor time, local | cluster | times |")
     print("|---|---|---|---|---|---|---|")
-    for kind in ("cold", "warmed up", "warm"):
+    for kind in ("cold", "warmed up", "warm") if cold else ("warm",):
         cells: list[float] = []
         for index in (0, 1):
             one, other = (statistics.median(pair[index] for pair in found[kind, name]) for name in ("local", "cluster"))
@@ -359,6 +359,7 @@ def capacity(demo: Demo, names: Sequence[str], page: str, count: int) -> float:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--count", type=int, default=10, help="rounds of warm pages (10)")
+    parser.add_argument("--cold", type=int, default=3, help="rounds of first pages, which take minutes each (3)")
     parser.add_argument("--app", choices=PAGES, default="dokuwiki", help="whose pages (dokuwiki)")
     options = parser.parse_args()
     directory = tempfile.mkdtemp(prefix="bench-site-")
@@ -376,7 +377,7 @@ def main() -> None:
             log_in(local.port, secret)
             log_in(demo.port, application.password(os.path.join(demo.state.cluster, "password")))
         for page in PAGES[options.app]:
-            beside(demo, local, page, options.count)
+            beside(demo, local, page, options.count, options.cold)
         local.kill()
         both = capacity(demo, list(nodes.NODES), page, 20 * options.count)
         demo.demo("stop", "php2")
