@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,16 +58,16 @@ static void warm_up(void)
  * What a server reads first are a hundred small files, and for each the filesystem has to ask the
  * other machine's for leave, which takes longer than all else. Leave to read is kept until the
  * other machine writes there, and that is seldom. So they are read beforehand: no harm to a server
- * that has them. Not for longer than until `lock` is had (-1: none).
+ * that has them. Not while one ends, though: each leave that it gives has its journal written out,
+ * and the next server waits for that.
  */
-static void read_tables(const char *directory, int lock)
+static void read_tables(const char *directory)
 {
-	struct pollfd had = {.fd = lock, .events = POLLIN};
 	char path[PATH_MAX], bytes[READ_BYTES];
 
 	snprintf(path, sizeof(path), "%s/files/mysql", directory);
 	DIR *dir = opendir(path);
-	for (struct dirent *entry; dir && poll(&had, 1, 0) == 0 && (entry = readdir(dir));) {
+	for (struct dirent *entry; dir && (entry = readdir(dir));) {
 		int fd = openat(dirfd(dir), entry->d_name, O_RDONLY | O_CLOEXEC);
 		while (fd >= 0 && read(fd, bytes, sizeof(bytes)) > 0)
 			;
@@ -100,7 +99,7 @@ static int place(const char *directory, const char *user)
 		return 1;
 	}
 	warm_up();
-	read_tables(directory, -1);
+	read_tables(directory);
 	if (upgrade_fits(SERVER, directory) < 0)
 		return 1;
 	return lock_join((uid_t)uid) < 0;
@@ -133,14 +132,6 @@ static int prepare(const char *directory, const char *settings, char *const opti
 	return made < 0 ? -1 : upgrade_files(SERVER, directory, option, made > 0);
 }
 
-static int take(int lock, const char *directory)
-{
-	if (lock_ask(lock) < 0)
-		return -1;
-	read_tables(directory, lock);
-	return lock_await(lock);
-}
-
 /*
  * Beside the server, which is loaded and waits, as its child: waits until this node is to serve, and
  * for the lock, and only then tells it, through `to`, where its settings are, and by them its files.
@@ -160,7 +151,7 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 		_exit(0);
 	}
 	worker_status("waiting until no other server can write to %s", directory);
-	if ((lock < 0 || take(lock, directory) == 0) && prepare(directory, settings, option) == 0) {
+	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, option) == 0) {
 		worker_status("starting");
 		if (dprintf(to, "!include %s\n", settings) > 0)
 			_exit(0);

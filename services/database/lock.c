@@ -90,7 +90,7 @@ int lock_open(const char *device)
 	return fd;
 }
 
-int lock_ask(int fd)
+static int ask(int fd)
 {
 	static struct dlm_lksb
 		status; /* the kernel wants to know where it is, and shows it again */
@@ -108,11 +108,13 @@ int lock_ask(int fd)
 	return -1;
 }
 
-int lock_await(int fd)
+int lock_take(int fd)
 {
 	struct dlm_lock_result result;
 	ssize_t n;
 
+	if (ask(fd) < 0)
+		return -1;
 	do
 		n = read(fd, &result, sizeof(result));
 	while (n < 0 && errno == EINTR);

@@ -21,10 +21,7 @@ int lock_leave(void);
  */
 int lock_open(const char *device);
 
-/* Asks for the lock: from when it is had, the descriptor is readable. -1 with a message printed. */
-int lock_ask(int fd);
-
-/* Waits until it is had: 0. -1 with a message printed. */
-int lock_await(int fd);
+/* Waits until the lock is had: 0. -1 with a message printed. */
+int lock_take(int fd);
 
 #endif
