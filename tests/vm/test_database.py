@@ -54,7 +54,7 @@ def survives(cluster, measured):
     all_go_on(writers)
 
     here, there = holder(cluster)
-    assert "File system buffers for log disabled" in cluster.read(here, "/run/supervisor/log/mariadb@db.log")
+    assert "Buffered log writes" in cluster.read(here, "/run/supervisor/log/mariadb@db.log")
     cluster.do(here, "lease", "move", "db", there, timeout=60)
     wait_for("the other node", lambda: holder(cluster)[0] == there)
     all_go_on(writers)
