@@ -578,7 +578,9 @@ class Database(Bench):
     def rehearse(self):
         """Each data machine has begun and ended a server since its boot: what runs for the first time is translated by the emulator, which
         takes longer than all else."""
-        for _ in range(0 if self.rehearsed else 2):
+        if self.rehearsed:
+            return
+        for _ in range(2):
             node = self.holder("db")
             heir = self.other(node)
             self.cluster.do(node, "lease", "move", "db", heir, timeout=60)

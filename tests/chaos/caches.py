@@ -16,7 +16,7 @@ FLUSH, DISCARD = 1, 4
 
 
 class Cache:
-    """Of a running data machine's disk, which is empty at the end of this call."""
+    """The write cache of a running data machine's disk. What was written before it is made counts as flushed."""
 
     def __init__(self, cluster, node):
         self.disk = os.path.join(cluster.state.disks, f"{node}-data.raw")
