@@ -17,7 +17,7 @@
 #define RANK_MAX       3 /* so many turns are waited for at most */
 #define TRIES_MAX      4 /* refused so often, the pause does not grow any more */
 #define QUESTIONS      3 /* so many without an answer that settles it: a long pause */
-#define URGENT_MS      5 /* the heir asks again that often, until the others know, too */
+#define URGENT_MS      5 /* the heir asks again after so long at first, until the others know, too */
 #define RELEASE_REPEAT 2
 #define MOVE_GRANTS    3 /* a holder that does not obey for so long will not */
 
@@ -203,6 +203,7 @@ static void hold(struct lease_pass *p, size_t i)
 	lease->seen_held = true;
 	lease->tries = 0;
 	lease->repeats = 0;
+	lease->urgent_until_ms = 0;
 	lease->holder = p->l->self;
 	lease->heir = LEASE_NONE;
 	lease->tell_due_ms = lease->tell_all_ms = p->now;
@@ -293,7 +294,7 @@ static void settle(struct lease_pass *p, size_t i)
 		return;
 	}
 	if (agreed == lease->stamp_ms)
-		lease->ask_due_ms = lease->stamp_ms + l->timers.renew_ms;
+		lease->ask_due_ms = lease_next_beat_ms(l, lease->stamp_ms);
 	if (lease_holds(lease) && until == lease->until_ms)
 		return;
 	lease->until_ms = until;
@@ -338,12 +339,13 @@ void hold_granted(struct lease_pass *p, size_t i, uint16_t voter, uint64_t stamp
 
 /* --- refusals */
 
-static unsigned bits(uint32_t x)
+/* Those that have not run out while the others were on their way. */
+static size_t refusals(const struct leases *l, const struct lease *lease, uint64_t now)
 {
-	unsigned n = 0;
+	size_t n = 0;
 
-	for (; x; x &= x - 1)
-		n++;
+	for (size_t v = 0; v < l->voter_count; v++)
+		n += (lease->refused >> v & 1) && lease->vote[v].refused_until_ms > now;
 	return n;
 }
 
@@ -446,13 +448,23 @@ void hold_refused(struct lease_pass *p, size_t i, uint16_t voter, const struct l
 	/* Voters heard a dead holder's last question at different moments: they are asked again as soon
 	 * as its time is over for all of them. */
 	const uint64_t over_ms = refused_until(l, lease) + 1;
-	if (bits(lease->refused) > l->voter_count - majority(l))
+	if (refusals(l, lease, p->now) > l->voter_count - majority(l))
 		give_up(p, i);
 	else if (over_ms < lease->stamp_ms + l->timers.retry_ms)
 		lease->ask_due_ms = over_ms;
 }
 
 /* --- asking */
+
+/* As long as it has been the heir, so twice as long each time: voters that are slow to answer are not
+ * kept from it by questions. */
+static uint64_t heirs_pause_ms(const struct lease_pass *p, const struct lease *lease)
+{
+	const uint64_t left_ms = lease->urgent_until_ms - p->now;
+	const uint64_t pause_ms = URGENT_MS + lease_reserve_ms(p->l) - left_ms;
+
+	return pause_ms < left_ms ? pause_ms : left_ms;
+}
 
 static void ask(struct lease_pass *p, size_t i)
 {
@@ -477,7 +489,7 @@ static void ask(struct lease_pass *p, size_t i)
 	lease->repeats = 0;
 	lease->ask_due_ms = p->now + l->timers.retry_ms;
 	if (p->now < lease->urgent_until_ms)
-		lease->ask_due_ms = p->now + URGENT_MS;
+		lease->ask_due_ms = p->now + heirs_pause_ms(p, lease);
 	else if (lease->state == LEASE_ASKING)
 		lease->ask_due_ms += lease_random(p, l->timers.retry_ms);
 	for (size_t v = 0; v < l->voter_count; v++)

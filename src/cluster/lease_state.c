@@ -147,11 +147,12 @@ void state_announce(struct lease_pass *p, size_t i)
 		if (lease_send(p, n, &m))
 			node->told = state;
 	}
+	const uint64_t soon_ms = lease_next_beat_ms(l, p->now);
+	const uint64_t later_ms = soon_ms + (uint64_t)(ALL_RENEWS - 1) * l->timers.renew_ms;
 	if (again)
-		lease->tell_due_ms =
-			p->now + l->timers.renew_ms * (lease_holds(lease) ? 1u : ALL_RENEWS);
+		lease->tell_due_ms = lease_holds(lease) ? soon_ms : later_ms;
 	if (all)
-		lease->tell_all_ms = p->now + (uint64_t)ALL_RENEWS * l->timers.renew_ms;
+		lease->tell_all_ms = later_ms;
 }
 
 /* A dead one says nothing more: it is believed to be the holder for as long as it may be. */

@@ -48,6 +48,12 @@ static inline uint64_t lease_reserve_ms(const struct leases *l)
 	return 2 * (uint64_t)l->timers.retry_ms;
 }
 
+/* What a node says again and again, it says on one beat for all its leases, and so in one packet. */
+static inline uint64_t lease_next_beat_ms(const struct leases *l, uint64_t after_ms)
+{
+	return after_ms - after_ms % l->timers.renew_ms + l->timers.renew_ms;
+}
+
 /* vote.c */
 void vote_ask(struct lease_pass *p, size_t i, uint16_t from, uint64_t boot_id, uint64_t stamp);
 void vote_release(struct lease_pass *p, size_t i, uint16_t from, uint64_t boot_id,

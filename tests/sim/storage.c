@@ -654,6 +654,9 @@ bool storage_serves(const struct storage_world *w, unsigned i)
 
 bool storage_paired(const struct storage_world *w)
 {
+	/* An unmount that waits for the database server's end is trouble still to come. */
+	if (w->node[0].dlm.unmount || w->node[1].dlm.unmount)
+		return false;
 	return storage_serves(w, 0) && storage_serves(w, 1) && w->node[0].drbd.connected &&
 	       w->node[0].fence.kept.state == FENCE_PAIRED &&
 	       w->node[1].fence.kept.state == FENCE_PAIRED;

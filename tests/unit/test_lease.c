@@ -124,6 +124,25 @@ static void move_within_a_tenth_of_a_second(void **state)
 	}
 }
 
+/* Answers take longer than the heir's first patience, as they do where machines are busy: its questions
+ * must not make them busier. */
+static void a_move_among_slow_machines_is_no_storm(void **state)
+{
+	(void)state;
+	for (unsigned seed = 1; seed <= 50; seed++) {
+		struct world *w = settled(5, 5);
+		w->random = seed;
+		w->delay_us = 10 * MS;
+		world_run(w, dice(w, 300));
+		const uint64_t before = w->packets;
+		operator_moves(w, 0, 3);
+		world_run(w, 600);
+		assert_int_equal(holder_of(w, 0), 3);
+		assert_in_range(w->packets - before, 0, 130);
+		end(w);
+	}
+}
+
 /* One moves by hand what would come back by itself: it stays where it was put. */
 static void moved_by_hand_it_stays(void **state)
 {
@@ -525,6 +544,27 @@ static void the_word_that_it_is_free_gets_lost(void **state)
 	}
 }
 
+/* They share packets then, and wake each voter once. */
+static void leases_of_one_node_are_renewed_together(void **state)
+{
+	struct world *w = world_make(1, 3, 3, 2);
+	const struct lease *lease = w->node[0].leases.lease;
+
+	(void)state;
+	w->rule[1].prefer = 0;
+	for (size_t i = 0; i < 3; i++)
+		world_boot(w, i);
+	world_ready(w, 0, 0, true);
+	world_run(w, 2111);
+	world_ready(w, 0, 1, true);
+	world_run(w, 2000);
+	assert_int_equal(holder_of(w, 0), 0);
+	assert_int_equal(holder_of(w, 1), 0);
+	assert_int_equal(lease[0].stamp_ms, lease[1].stamp_ms);
+	assert_int_equal(lease[0].tell_due_ms, lease[1].tell_due_ms);
+	end(w);
+}
+
 static void quiet_without_need(void **state)
 {
 	struct world *w = world_make(1, 5, 5, 1);
@@ -561,6 +601,7 @@ int main(void)
 		cmocka_unit_test(preferred_is_there_again_and_waits),
 		cmocka_unit_test(failback_after_its_time),
 		cmocka_unit_test(move_within_a_tenth_of_a_second),
+		cmocka_unit_test(a_move_among_slow_machines_is_no_storm),
 		cmocka_unit_test(moved_by_hand_it_stays),
 		cmocka_unit_test(move_to_one_that_is_not_ready),
 		cmocka_unit_test(a_drained_node_gives_it_away),
@@ -582,6 +623,7 @@ int main(void)
 		cmocka_unit_test(a_newcomer_is_told),
 		cmocka_unit_test(a_process_that_starts_anew_is_told),
 		cmocka_unit_test(the_word_that_it_is_free_gets_lost),
+		cmocka_unit_test(leases_of_one_node_are_renewed_together),
 		cmocka_unit_test(quiet_without_need),
 	};
 
