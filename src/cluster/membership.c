@@ -187,12 +187,15 @@ static void on_status(struct step *s, const struct membership_event *event)
 	bool tags = set_own_tags(m, event->tags);
 	if (same_status(&self->status, &event->status) && !tags)
 		return;
+	/* Nobody acts on the numbers of services: they go with the next tick. */
+	const bool urgent = tags || self->status.ready != event->status.ready;
 	self->status = event->status;
 	self->news_tags |= tags;
 	if (self->incarnation < MEMBERSHIP_LIVES_MAX)
 		self->incarnation++;
 	act_changed(s, m->self, MEMBER_CHANGE_UPDATED);
-	act_broadcast(s, false);
+	if (urgent)
+		act_broadcast(s, false);
 }
 
 static void on_leave(struct step *s)

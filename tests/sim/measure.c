@@ -146,7 +146,8 @@ static int spread(const struct measure *m)
 		watch.start = w->now;
 		watch.count = 0;
 		world_status(w, watch.member,
-			     (struct member_status){.services = (uint16_t)(run + 1)}, NULL);
+			     (struct member_status){.ready = !w->node[watch.member].status.ready},
+			     NULL);
 		for (unsigned s = 0; s < 100 && watch.count < m->nodes - run; s++)
 			world_run(w, WORLD_SECOND / 10);
 		ready[run] = watch.last;

@@ -422,6 +422,27 @@ static void own_past_is_outlived(void **state)
 	end_world(w);
 }
 
+/* In a takeover a dozen services start and stop, and all machines have better things to do. */
+static void numbers_of_services_wait_for_the_tick(void **state)
+{
+	(void)state;
+	struct world *w = new_world(SIX, 7);
+	run(w, 3000);
+	const uint64_t sent = w->node[5].packets_out;
+	for (uint16_t n = 1; n <= 12; n++) {
+		struct membership_event event = {.type = MEMBERSHIP_STATUS,
+						 .status = w->node[5].member[5].status};
+		event.status.services = event.status.services_ready = n;
+		world_step(w, 5, &event);
+		run(w, 30);
+	}
+	run(w, 240);
+	assert_in_range(w->node[5].packets_out - sent, 15, 20);
+	for (size_t i = 0; i < SIX; i++)
+		assert_int_equal(w->node[i].member[5].status.services_ready, 12);
+	end_world(w);
+}
+
 static void load_is_bounded(void **state)
 {
 	(void)state;
@@ -442,8 +463,9 @@ static void load_is_bounded(void **state)
 	/* Statements by the hundred are not shouted by the hundred. */
 	sent = w->node[0].packets_out;
 	for (unsigned n = 0; n < 300; n++) {
-		struct membership_event event = {.type = MEMBERSHIP_STATUS,
-						 .status = {.services = (uint16_t)(n + 1)}};
+		struct membership_event event = {
+			.type = MEMBERSHIP_STATUS,
+			.status = {.ready = n % 2, .services = (uint16_t)(n + 1)}};
 		world_step(w, 0, &event);
 		run(w, n % 3 == 0);
 	}
@@ -781,6 +803,7 @@ int main(void)
 		cmocka_unit_test(a_life_follows_the_last),
 		cmocka_unit_test(an_accusation_does_not_hide_the_past),
 		cmocka_unit_test(own_past_is_outlived),
+		cmocka_unit_test(numbers_of_services_wait_for_the_tick),
 		cmocka_unit_test(load_is_bounded),
 		cmocka_unit_test(larger_cluster),
 		cmocka_unit_test(views_converge),
