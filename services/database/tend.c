@@ -14,6 +14,7 @@
 
 #define LOOK_MS	    10000
 #define PATIENCE_MS 20000 /* a server that takes longer for a look at itself serves nobody */
+#define TAKEOVER_MS 3000  /* in which the pages that wait for the server need the machine */
 #define LINE_BYTES  512
 #define MADE	    "made"
 
@@ -186,10 +187,14 @@ static int look_after(const char *socket, const char *data, const char *const si
 
 int tend(const char *socket, const char *data, const char *const site[], size_t count)
 {
-	const int signals = worker_stop_signals();
+	const bool stood_by = worker_gate() >= 0;
 
+	worker_await_start();
+	const int signals = worker_stop_signals();
 	if (signals < 0)
 		return -1;
+	if (stood_by && is_told(signals, TAKEOVER_MS))
+		return 0;
 	/* What fails here is tried again here: the address does not move for it. */
 	while (look_after(socket, data, site, count, signals) < 0 && !is_told(signals, LOOK_MS))
 		worker_status("trying again: see the log");

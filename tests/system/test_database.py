@@ -218,6 +218,14 @@ def test_a_site_gets_its_password_back(databases):
     wait_for("its password", lambda: databases.ask("b.example", "SELECT 7") == "7")
 
 
+def test_whoever_tends_the_next_server_waits_for_the_lease(databases):
+    word, gate = socket.socketpair()
+    databases.start("spare", BINARY, "worker", "database", "tend", "/nowhere", str(databases.shares), *SITES, gate=[gate])
+    gate.close()
+    word.close()
+    assert databases.processes[-1].wait(60) == 0 and databases.log("spare") == ""
+
+
 def test_what_an_installer_asks_for(tmp_path):
     pair = dict(line.split(" = ") for line in subprocess.run([BINARY, "keygen"], capture_output=True, text=True, check=True).stdout.splitlines())
     (tmp_path / "cluster.conf").write_text(f"""cluster = c
