@@ -148,8 +148,19 @@ class Run:
             self.complain(f"{what}: {' '.join(str(error).split())[:400]}")
             return False
 
+    def lead_up_to(self, fault):
+        """Requests may fail meanwhile, but no promise."""
+        what, start = f"before {fault.name}", time.monotonic()
+        good = self.act(what, fault.before) and self.wait_calm(what, time.monotonic())
+        until = time.monotonic()
+        errors, self.judged = self.crowd.errors(self.judged, until), until
+        self.failed(what, [a for a in errors if a.lost or a.end < start], start, ())
+        return good
+
     def one(self, fault, hold, peace):
         """From doing it until all is as before, everybody is served, and some peace after that. False: that did not come about."""
+        if fault.before and not self.lead_up_to(fault):
+            return False
         start = time.monotonic()
         for lane in fault.lanes:
             self.timeline.add("fault", lane, fault.name, start)

@@ -36,11 +36,11 @@ WRITING_S = 8  # in which the clients are promised what a cache could lose
 class Fault:
     """`lanes`: the machines it is about. `hold`: seconds between doing and undoing, from-to; longer if the site is not served again by then.
     `survived`: it must be, before anything is undone. `unnoticed`: no request may fail. `do` and `undo` take the cluster, and raise
-    AssertionError if the fault could not be made."""
+    AssertionError if the fault could not be made. So does `before`, an outage that leads up to it: the fault begins when all are served again."""
 
-    def __init__(self, name, lanes, do, undo=None, hold=(4, 20), survived=True, unnoticed=False):
+    def __init__(self, name, lanes, do, undo=None, hold=(4, 20), survived=True, unnoticed=False, before=None):
         self.name, self.lanes, self.do, self.undo, self.hold = name, lanes, do, undo, hold
-        self.survived, self.unnoticed = survived, unnoticed
+        self.survived, self.unnoticed, self.before = survived, unnoticed, before
 
 
 def cut_power(cluster, *nodes):
@@ -189,32 +189,54 @@ ORDERS = {
 }
 
 
-def given_up(wrong, order):
-    """An operator goes on without a machine whose disk is ahead, and somebody switches that on all the same."""
-    right = other_data(wrong)
-    named = {"wrong": [wrong], "right": [right], "both": [wrong, right]}
+def says(cluster, node, what):
+    wait_for(f"{node} says: {what}", lambda: what in cluster.do(node, "why"), HEAL_S)
 
-    def says(cluster, node, what):
-        wait_for(f"{node} says: {what}", lambda: what in cluster.do(node, "why"), HEAL_S)
+
+def give_up(cluster, wrong):
+    """An operator goes on without a machine whose disk is ahead."""
+    right = other_data(wrong)
+    cut_power(cluster, *WEB)  # nobody is promised what is given up
+    cluster.demo("stop", right)
+    says(cluster, wrong, "nothing waits here")
+    cut_power(cluster, wrong)
+    power_on(cluster, right)
+    says(cluster, right, f"fence confirm {wrong}")
+    cluster.do(right, "fence", "confirm", wrong, "--yes", timeout=HEAL_S)
+    power_on(cluster, *WEB)
+
+
+def does_not_go_on(cluster, wrong):
+    says(cluster, wrong, "storage")
+    assert cluster.service(wrong, "drbd-primary")["state"] != "ready", f"{wrong}, which was given up, goes on by itself"
+
+
+def discard(cluster, wrong):
+    says(cluster, wrong, f"fence discard {wrong}")
+    cluster.do(wrong, "fence", "discard", wrong, "--yes", timeout=HEAL_S)
+
+
+def given_up(wrong, order):
+    """Somebody switches it on all the same."""
+    named = {"wrong": [wrong], "right": [other_data(wrong)], "both": [wrong, other_data(wrong)]}
 
     def do(cluster):
-        cut_power(cluster, *WEB)  # nobody is promised what is given up
-        cluster.demo("stop", right)
-        says(cluster, wrong, "nothing waits here")
-        cut_power(cluster, wrong)
-        power_on(cluster, right)
-        says(cluster, right, f"fence confirm {wrong}")
-        cluster.do(right, "fence", "confirm", wrong, "--yes", timeout=HEAL_S)
-        power_on(cluster, *WEB)
+        give_up(cluster, wrong)
         for switch, which in (step.split() for step in ORDERS[order]):
             (power_on if switch == "on" else cut_power)(cluster, *named[which])
             if switch == "on" and wrong in named[which]:
-                says(cluster, wrong, "storage")
-                state = cluster.service(wrong, "drbd-primary")["state"]
-                assert state != "ready", f"{wrong}, which was given up, goes on by itself"
-        says(cluster, wrong, f"fence discard {wrong}")
-        cluster.do(wrong, "fence", "discard", wrong, "--yes", timeout=HEAL_S)
+                does_not_go_on(cluster, wrong)
+        discard(cluster, wrong)
     return Fault(f"{wrong} given up, then switched {order}", list(DATA + WEB), do, hold=(0, 0), survived=False)
+
+
+def given_up_and_on(wrong):
+    """The one order in which there is a machine to serve all the time: nobody notices the other, nor that its changes are discarded."""
+    def do(cluster):
+        power_on(cluster, wrong)
+        does_not_go_on(cluster, wrong)
+    return Fault(f"{wrong} given up, then switched on while the other one serves", [wrong], do, lambda c: discard(c, wrong), (4, 8),
+                 unnoticed=True, before=lambda c: give_up(c, wrong))
 
 
 def killed(node, service):
@@ -349,7 +371,7 @@ def catalogue():
         "loss": [loss(node, 20) for node in NODES],
         "disk": [make(node) for node in DATA for make in (slow_disk, sluggish_disk, hung_disk, stalled_disk, broken_disk, only_copy, replaced_disk)],
         "pause": [make(node) for node in NODES for make in (paused, snapshot)],
-        "given-up": [given_up(node, order) for node in DATA for order in ORDERS],
+        "given-up": [given_up(node, order) for node in DATA for order in ORDERS] + [given_up_and_on(node) for node in DATA],
         "killed": [killed(*daemon) for daemon in DAEMONS],
         "hung": [hung(*daemon) for daemon in HUNG],
         "clock": [clock_step(node, seconds) for node in NODES for seconds in CLOCK_STEPS_S],
