@@ -266,6 +266,9 @@ def fill_up(cluster):
 
 def test_a_full_filesystem_takes_writes_again_as_soon_as_files_in_many_pieces_are_deleted(cluster, measured):
     try:
+        for node in of_role("data"):
+            cluster.do(node, "kill", "fill", "USR1")
+            wait_for(f"{node} has made its pieces", lambda name=node: "pieces" in cluster.do(name, "log", "fill"))
         wait_for("the filesystem is full", lambda: fill_up(cluster))
         for share in SHARES:
             assert cluster.fcgi("php2", "fill.php", share=share, do="try")["kept"] is False

@@ -170,18 +170,20 @@ static void fill(const char *directory)
 {
 	if (chdir(directory) < 0)
 		die(directory);
-	int fd = open("pieces", O_WRONLY | O_CREAT | O_EXCL, 0666);
-	if (fd >= 0) {
-		make_pieces(fd);
-	} else {
-		fd = open("filling-0", O_WRONLY | O_CREAT, 0666);
-		if (fd < 0)
-			die("filling-0");
-		take_all(fd);
-	}
-	if (fsync(fd) < 0)
+	/* Both at the first time: later the other machine may have left no room for a file. */
+	const int filling = open("filling-0", O_WRONLY | O_CREAT, 0666);
+	const int pieces = open("pieces", O_WRONLY | O_CREAT | O_EXCL, 0666);
+	if (filling < 0)
+		die("filling-0");
+	if (pieces >= 0)
+		make_pieces(pieces);
+	else
+		take_all(filling);
+	if (fsync(pieces >= 0 ? pieces : filling) < 0)
 		die("fsync");
-	close(fd);
+	if (pieces >= 0)
+		close(pieces);
+	close(filling);
 	chdir("/"); /* it must not be in the way of an unmount */
 }
 
