@@ -25,7 +25,7 @@ usage: ./build.sh [VERB [ARGUMENT...]]
 
   (none)            build build/supervisor: one static, stripped binary
   test [STAGE...]   build and run the tests: all of them, or the stages
-                    check, unit, sim, model, system, fuzz, vm; analyze, chaos, soak only when
+                    check, unit, system, sim, model, fuzz, vm; analyze, chaos, soak only when
                     named; arguments after -- go to pytest
   demo [VERB...]    six virtual machines serving PHP on http://127.0.0.1:8080/
                     (up, down, status, ctl, kill, cut, ...: ./build.sh demo help)

@@ -19,7 +19,7 @@
 #           virtual machines also with the stock OCFS2 module, which is seen to lose; each fault of their
 #           disks; every fuzzer for 10 million executions or half an hour, whichever comes first: hours;
 #           only when asked for
-#   all     check unit sim model system fuzz vm (the default)
+#   all     check unit system sim model fuzz vm (the default)
 #
 # A stage that fails does not stop the others; the end shows the summary lines of every runner and
 # the names of the tests that failed, and the exit code is 0 only if nothing failed.
@@ -34,6 +34,7 @@ chaos_arguments=()
 summary=()
 failures=()
 failed=0
+system_pid=''
 LOG=$BUILD/test-log
 
 export PYTHONDONTWRITEBYTECODE=1
@@ -256,30 +257,36 @@ report_pytest() { # NAME
 	fi
 }
 
-# The sanitized and the real program at the same time: most of these tests wait for something. A
-# sanitizer's report by a process whose messages nobody reads must not get lost: into files.
+# Most of these tests wait for something. So those of the real program go on behind the sanitized one's, and
+# behind the stages that only compute, until finish_system. A sanitizer's report by a process whose
+# messages nobody reads must not get lost: into files.
 stage_system() {
-	local reports=$BUILD/asan/report sanitized
-	rm -f "$reports".* "$LOG/asan" "$LOG/asan.status"
+	local reports=$BUILD/asan/report
+	rm -f "$reports".* "$LOG"/{asan,system}{,.status}
 	if ! step "building the sanitized program" make_variant asan supervisor; then
 		report FAILED asan "does not build"
 		SUPERVISOR_BIN=$BUILD/supervisor run_pytest system system
 		return
 	fi
+	SUPERVISOR_BIN=$BUILD/supervisor pytest_into_log system system >/dev/null &
+	system_pid=$!
+	disown # at_once waits for all jobs
 	HALF=$([ -n "${SOAK-}" ] || echo yes) SUPERVISOR_BIN=$BUILD/asan/supervisor \
 		ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
 		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports \
-		pytest_into_log system asan >/dev/null &
-	sanitized=$!
-	SUPERVISOR_BIN=$BUILD/supervisor run_pytest system system
-	say "pytest tests/system with $BUILD/asan/supervisor, which ran meanwhile"
-	wait "$sanitized" || true
-	cat "$LOG/asan"
-	report_pytest asan
+		run_pytest system asan
 	if compgen -G "$reports.*" >/dev/null; then
 		tail -n +1 "$reports".*
 		report FAILED asan "sanitizer reports: $(compgen -G "$reports.*" | tr '\n' ' ')"
 	fi
+}
+
+finish_system() {
+	[ -n "$system_pid" ] || return 0
+	say "pytest tests/system with $BUILD/supervisor, which runs meanwhile"
+	tail -n +1 -s 0.2 -f "--pid=$system_pid" "$LOG/system"
+	system_pid=''
+	report_pytest system
 }
 
 stage_vm() {
@@ -328,6 +335,7 @@ stage_soak() {
 	run_sweep soak sim 1 "${SIM_SEEDS:-1000000}" --leases
 	run_sweep soak sim 1 "${SIM_SEEDS:-300000}" --storage
 	SOAK=1 stage_system
+	finish_system
 	SOAK=1 stage_vm
 	soak_disks
 	FUZZ_SECONDS=${FUZZ_SECONDS:-1800} FUZZ_RUNS=${FUZZ_RUNS:-10000000} stage_fuzz
@@ -373,7 +381,7 @@ parse_arguments() {
 	while [ $# -gt 0 ]; do
 		argument=$1
 		case $argument in
-		all) stages+=(check unit sim model system fuzz vm) ;;
+		all) stages+=(check unit system sim model fuzz vm) ;;
 		check | unit | sim | model | system | fuzz | vm | soak | analyze) stages+=("$argument") ;;
 		chaos)
 			stages+=(chaos)
@@ -393,7 +401,7 @@ parse_arguments() {
 		shift
 	done
 	pytest_arguments=("$@")
-	[ ${#stages[@]} -gt 0 ] || stages=(check unit sim model system fuzz vm)
+	[ ${#stages[@]} -gt 0 ] || stages=(check unit system sim model fuzz vm)
 }
 
 main() {
@@ -402,11 +410,13 @@ main() {
 	rm -rf "$LOG"
 	mkdir -p "$LOG"
 	for stage in "${stages[@]}"; do
+		case $stage in sim | model | fuzz) ;; *) finish_system ;; esac
 		say "test: $stage"
 		begun=$SECONDS
 		"stage_$stage"
 		took+="${took:+, }$stage $((SECONDS - begun))"
 	done
+	finish_system
 	say "summary ($((SECONDS - start)) s: $took)"
 	printf '%s\n' "${summary[@]}"
 	if [ "$failed" -ne 0 ]; then
