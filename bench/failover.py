@@ -576,15 +576,18 @@ class Database(Bench):
         return Steady(self.cluster.port, "a.example", "/words.php", every_s=0.1)
 
     def rehearse(self):
-        """Each data machine has begun and ended a server since its boot: what runs for the first time is translated by the emulator, which
-        takes longer than all else."""
+        """Each data machine has begun a server since its boot, served pages with it, and ended it: what runs for the first time is translated
+        by the emulator, which takes longer than all else."""
         if self.rehearsed:
             return
+        self.clients = [self.asker()]
+        self.clients[0].start()
         for _ in range(2):
             node = self.holder("db")
             heir = self.other(node)
             self.cluster.do(node, "lease", "move", "db", heir, timeout=60)
             nodes.wait_for("the next server", lambda name=heir: self.cluster.service(name, "database@db")["state"] == "ready")
+        self.clients[0].over.set()
         self.rehearsed = True
 
     def settled(self) -> str:

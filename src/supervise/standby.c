@@ -12,7 +12,7 @@
 #include "src/supervise/instance.h"
 #include "src/worker/worker.h"
 
-#define CALM_MS	 2000  /* what has just ended, or come to the lease's end, has left others to do */
+#define CALM_MS	 3000  /* what has just ended, or come to the lease's end, has left others to do */
 #define AGAIN_MS 30000 /* after one that failed */
 
 void standby_init(struct instance *instance)

@@ -23,7 +23,7 @@ ADDRESS = "10.99.250.1"
 KEEPER = ("description = keeper\nkind = daemon\nstart = @address hold web\nstop = @address del web\nready = notify\nstandby = yes\n"
           "when = lease web\nwhen = path @RUN@-open\nrestart = always\nstart-timeout = 5s\nstop-timeout = 300ms\n"
           "capabilities = net_admin net_raw bpf\nseccomp = ~@never ~@module ~@set-clock ~@mount\n")
-CALM_S = 2  # what ended just now is not prepared for its next start at once
+CALM_S = 3  # what ended just now is not prepared for its next start at once
 
 
 class Cluster(LeaseCluster):
