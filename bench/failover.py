@@ -568,6 +568,7 @@ class Database(Bench):
 
     def up(self):
         self.cluster.up("--database")
+        self.cluster.favour_data()
 
     def addresses(self):
         return (*super().addresses(), "db")
