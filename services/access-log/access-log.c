@@ -1,14 +1,17 @@
 /*
  * The access log of a site, on its way from the web server to where it is kept:
  *
- *   supervisor worker access-log FILE ROOT SCRIPT PORT ADDRESS…
+ *   supervisor worker access-log [--every=SECONDS] FILE ROOT SCRIPT PORT ADDRESS…
  *
  * lighttpd writes FILE, in memory: a web node has no disk, mounts the shares read-only,
- * and must not wait for a file server with each line. This passes the lines on, some seconds later
- * and many at once, to a PHP worker of the site at one of the addresses, which adds them to the
- * site's own log in its share (image/root/php/usr/share/supervisor/access-log.php); and to our own
- * log. What was passed on is taken out of the file as a hole, so that lighttpd can go on writing
- * behind it, and a successor of this process finds where to go on.
+ * and must not wait for a file server with each line. This shows the lines in our own log within
+ * seconds, and passes them on to a PHP worker of the site at one of the addresses, which adds them
+ * to the site's own log in its share (image/root/php/usr/share/supervisor/access-log.php).
+ *
+ * However few they are, that keeps a worker, asks the file server eight times and has both disks
+ * flushed several times, for each site that has visitors. So it is done every half minute, and
+ * sooner only with a full portion. What was passed on is taken out of the file as a hole, so that
+ * lighttpd can go on writing behind it, and a successor of this process finds where to go on.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -18,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -25,9 +29,12 @@
 
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 #include "src/worker/worker.h"
 
-#define COLLECT_MS    5000
+#define EVERY	      "--every="
+#define EVERY_MS      30000
+#define LOOK_MS	      5000
 #define RETRY_MS      10000
 #define PATIENCE_S    10
 #define AT_ONCE	      (256 * 1024)
@@ -40,6 +47,16 @@ struct access_log {
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];
 	size_t addresses;
+	uint32_t every_ms;
+	off_t shown; /* our own log has the lines up to here */
+};
+
+/* Whole lines of the file. */
+struct portion {
+	const char *lines;
+	size_t bytes;
+	off_t end;
+	bool full; /* no more would go with them */
 };
 
 static void forget(const struct access_log *log, off_t end)
@@ -65,14 +82,57 @@ static int connect_to(struct in_addr address, uint16_t port)
 	return -1;
 }
 
+/* The lines that begin at `from` and end by `until`, as many as go at once. They are good until the
+ * next call. */
+static struct portion read_portion(const struct access_log *log, off_t from, off_t until)
+{
+	static char text[AT_ONCE];
+	const ssize_t n = pread(log->fd, text, (size_t)MIN(MAX(until - from, 0), AT_ONCE), from);
+	size_t begin = 0, end = n > 0 ? (size_t)n : 0;
+
+	/* A hole begins and ends at pages; the rest of what was taken out reads as zeros. */
+	while (begin < end && text[begin] == '\0')
+		begin++;
+	while (end > begin && text[end - 1] != '\n')
+		end--;
+	return (struct portion){.lines = text + begin,
+				.bytes = end - begin,
+				.end = from + (off_t)end,
+				.full = n == AT_ONCE};
+}
+
+/* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
+static struct portion look(struct access_log *log)
+{
+	off_t data = lseek(log->fd, 0, SEEK_DATA);
+	struct stat st;
+
+	if (data < 0 || fstat(log->fd, &st) < 0)
+		return (struct portion){0};
+	if (st.st_size - data > BACKLOG_MAX) {
+		log_warnx("lines lost: nobody has taken them");
+		data = st.st_size - BACKLOG_MAX / 2;
+		forget(log, data);
+	}
+	for (;;) {
+		const struct portion news = read_portion(log, MAX(data, log->shown), st.st_size);
+
+		if (news.bytes == 0)
+			return read_portion(log, data, log->shown);
+		if (write(STDOUT_FILENO, news.lines, news.bytes) < 0)
+			log_warn("our own log");
+		log->shown = news.end;
+	}
+}
+
 /* False: nobody has taken them. */
-static bool pass_on(const struct access_log *log, const char *lines, size_t bytes)
+static bool pass_on(const struct access_log *log, const struct portion *portion)
 {
 	const struct fastcgi_call call = {.script = log->script,
 					  .query = "",
 					  .root = log->root,
-					  .body = lines,
-					  .body_bytes = bytes};
+					  .body = portion->lines,
+					  .body_bytes = portion->bytes};
 
 	for (size_t i = 0; i < log->addresses; i++) {
 		int fd = connect_to(log->address[i], log->port);
@@ -81,46 +141,13 @@ static bool pass_on(const struct access_log *log, const char *lines, size_t byte
 		const int status =
 			fastcgi_ask(fd, &call) ? fastcgi_answer(fd, log->root, NULL, NULL) : 0;
 		close(fd);
-		if (status != 0 && status != 200)
+		if (status == 200)
+			forget(log, portion->end);
+		else if (status != 0)
 			log_warnx("the site's log takes no lines: status %d", status);
 		return status == 200;
 	}
 	return false;
-}
-
-/*
- * Passes on one portion of whole lines. 1: there were more than that; 0: no more; -1: nobody takes
- * it. What comes meanwhile is not more: on a site that always has visitors there would be no end,
- * and each portion keeps a PHP worker and waits for both disks.
- */
-static int next(const struct access_log *log)
-{
-	static char text[AT_ONCE];
-	const off_t data = lseek(log->fd, 0, SEEK_DATA);
-	struct stat st;
-
-	if (data < 0 || fstat(log->fd, &st) < 0)
-		return 0;
-	if (st.st_size - data > BACKLOG_MAX) {
-		log_warnx("lines lost: nobody has taken them");
-		forget(log, st.st_size - BACKLOG_MAX / 2);
-		return 1;
-	}
-	const ssize_t n = pread(log->fd, text, sizeof(text), data);
-	size_t begin = 0, end = n > 0 ? (size_t)n : 0;
-	/* A hole begins and ends at pages; the rest of what was taken out reads as zeros. */
-	while (begin < end && text[begin] == '\0')
-		begin++;
-	while (end > begin && text[end - 1] != '\n')
-		end--;
-	if (begin == end)
-		return 0;
-	if (!pass_on(log, text + begin, end - begin))
-		return -1;
-	if (write(STDOUT_FILENO, text + begin, end - begin) < 0)
-		log_warn("our own log");
-	forget(log, data + (off_t)end);
-	return n == AT_ONCE;
 }
 
 /* True: told to stop. Returns also when the file changes, or after so long. */
@@ -137,35 +164,60 @@ static bool wait_for(int signals, int changes, int ms)
 }
 
 /* Nothing wakes us while the site has no visitors. */
-static void follow(const struct access_log *log, int signals, int changes)
+static void follow(struct access_log *log, int signals, int changes)
 {
-	for (;;) {
-		const int more = next(log);
+	uint64_t due_ms = 0;
 
-		if (more > 0)
-			continue;
-		if (more < 0 ? wait_for(signals, -1, RETRY_MS)
-			     : wait_for(signals, changes, -1) || wait_for(signals, -1, COLLECT_MS))
-			break;
+	for (bool stop = false; !stop;) {
+		const struct portion oldest = look(log);
+		const uint64_t now_ms = loop_now_ms();
+
+		if (oldest.bytes == 0)
+			stop = wait_for(signals, changes, -1) || wait_for(signals, -1, LOOK_MS);
+		else if (!oldest.full && now_ms < due_ms)
+			stop = wait_for(signals, -1, (int)MIN(due_ms - now_ms, LOOK_MS));
+		else if (pass_on(log, &oldest))
+			due_ms = loop_now_ms() + log->every_ms;
+		else
+			stop = wait_for(signals, -1, RETRY_MS);
 	}
-	while (next(log) > 0)
-		;
+}
+
+static void pass_on_the_rest(struct access_log *log)
+{
+	struct portion oldest;
+
+	do
+		oldest = look(log);
+	while (oldest.bytes > 0 && pass_on(log, &oldest) && oldest.full);
+}
+
+/* 0: it is no number from 1 to 65535. */
+static uint16_t small_number(const char *text)
+{
+	char *end;
+	const long number = strtol(text, &end, 10);
+
+	return *end || number < 1 || number > UINT16_MAX ? 0 : (uint16_t)number;
 }
 
 int access_log_worker(int argc, char **argv)
 {
-	static struct access_log log;
-	char *end = NULL;
-	const long port = argc > 5 ? strtol(argv[4], &end, 10) : 0;
+	static struct access_log log = {.every_ms = EVERY_MS};
 
-	if (argc < 6 || *end || port < 1 || port > UINT16_MAX || argc - 5 > ADDRESSES_MAX) {
-		log_warnx("usage: access-log FILE ROOT SCRIPT PORT ADDRESS…");
+	if (argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0) {
+		log.every_ms = 1000u * small_number(argv[1] + strlen(EVERY));
+		argc--;
+		argv++;
+	}
+	log.port = argc > 5 ? small_number(argv[4]) : 0;
+	if (log.port == 0 || log.every_ms == 0 || argc - 5 > ADDRESSES_MAX) {
+		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
 		return 2;
 	}
 	const char *path = argv[1];
 	log.root = argv[2];
 	log.script = argv[3];
-	log.port = (uint16_t)port;
 	for (int i = 5; i < argc; i++)
 		if (inet_pton(AF_INET, argv[i], &log.address[log.addresses++]) != 1) {
 			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
@@ -182,5 +234,6 @@ int access_log_worker(int argc, char **argv)
 		return 1;
 	worker_ready();
 	follow(&log, signals, changes);
+	pass_on_the_rest(&log);
 	return 0;
 }

@@ -1,16 +1,19 @@
 """The worker that passes a site's access log on, with a PHP worker that is played here."""
 
+import select
 import socket
 import struct
 import subprocess
 import time
+import types
 
 import pytest
 
-from supervised import BINARY, DEADLINE_S
+from supervised import BINARY, DEADLINE_S, wait_for
 
 STDIN, STDOUT, END = 5, 6, 3  # records of FastCGI
-COLLECT_S = 5
+NEVER_S = 60000
+PORTION_BYTES = 256 * 1024
 
 
 def record(kind, body):
@@ -34,16 +37,17 @@ def take(server, meanwhile=lambda: None):
 
 @pytest.fixture(name="start")
 def starter(tmp_path):
-    """Gives a function that starts it on a file with these lines: (the PHP worker's socket, the file, open for more)."""
+    """Gives a function that starts it on a file with these lines: the PHP worker's socket, the file, open for more, and its own log."""
     workers = []
     with socket.create_server(("127.0.0.1", 0)) as server, open(tmp_path / "log", "ab", buffering=0) as file:
         server.settimeout(DEADLINE_S)
 
-        def start(lines):
+        def start(lines, every_s):
             file.write(lines)
-            arguments = [tmp_path / "log", "/srv/a.example", "/log.php", str(server.getsockname()[1]), "127.0.0.1"]
-            workers.append(subprocess.Popen([BINARY, "worker", "access-log", *arguments], stdout=subprocess.DEVNULL))
-            return server, file
+            arguments = [f"--every={every_s}", tmp_path / "log", "/srv/a.example", "/log.php", str(server.getsockname()[1]), "127.0.0.1"]
+            with open(tmp_path / "own", "ab") as own:
+                workers.append(subprocess.Popen([BINARY, "worker", "access-log", *arguments], stdout=own))
+            return types.SimpleNamespace(php=server, file=file, shown=(tmp_path / "own").read_bytes, worker=workers[-1])
         yield start
     for worker in workers:
         worker.kill()
@@ -52,17 +56,46 @@ def starter(tmp_path):
 
 def test_a_site_with_visitors_all_the_time_has_its_lines_collected(start):
     """Each portion keeps a PHP worker, and waits for both disks. One after the other, they would be a visitor who never rests."""
-    server, file = start(b"first\n")
+    log = start(b"first\n", every_s=2)
     before = time.monotonic()
-    assert take(server, meanwhile=lambda: file.write(b"second\n")) == b"first\n"
-    assert take(server) == b"second\n"
-    assert time.monotonic() - before >= COLLECT_S
+    assert take(log.php, meanwhile=lambda: log.file.write(b"second\n")) == b"first\n"
+    assert take(log.php) == b"second\n"
+    assert time.monotonic() - before >= 2
 
 
-def test_more_than_one_portion_arrives_whole(start):
-    lines = b"".join(b"visitor %d\n" % number for number in range(50000))
-    server, _ = start(lines)
+def test_lines_that_wait_are_shown_and_go_when_it_is_stopped(start):
+    log = start(b"first\n", NEVER_S)
+    assert take(log.php, meanwhile=lambda: log.file.write(b"second\nthi")) == b"first\n"
+    wait_for("the second line is shown", lambda: log.shown() == b"first\nsecond\n")
+    log.file.write(b"rd\n")
+    wait_for("the third line is shown", lambda: log.shown() == b"first\nsecond\nthird\n")
+    assert not select.select([log.php], [], [], 0)[0]
+    log.worker.terminate()
+    assert take(log.php) == b"second\nthird\n"
+    assert log.worker.wait(DEADLINE_S) == 0
+    assert log.shown() == b"first\nsecond\nthird\n"
+
+
+def test_lines_are_shown_once_while_php_takes_none(start):
+    log = start(b"first\n", NEVER_S)
+    log.php.accept()[0].close()
+    assert log.shown() == b"first\n"
+    log.worker.terminate()
+    assert take(log.php) == log.shown() == b"first\n"
+
+
+def test_full_portions_do_not_wait_and_all_arrives_whole(start):
+    lines = b"".join(b"visitor %d\n" % number for number in range(100000))
+    log = start(lines, NEVER_S)
     got = b""
+    while len(lines) - len(got) >= PORTION_BYTES:
+        got += take(log.php)
+    log.worker.terminate()
     while len(got) < len(lines):
-        got += take(server)
-    assert got == lines
+        got += take(log.php)
+    assert got == log.shown() == lines
+
+
+@pytest.mark.parametrize("every", ["", "0", "5s", "-1"])
+def test_an_interval_that_is_none_is_refused(start, every):
+    assert start(b"", every).worker.wait(DEADLINE_S) == 2

@@ -112,6 +112,7 @@ def shipped(folder, place, port, programs):
         "/srv": f"{place}/srv",
         "/run/lighttpd": f"{place}/lighttpd",
         "/run/access-log": f"{place}/access-log",
+        "@access-log ": "@access-log --every=1 ",
         "/run/passwords": f"{place}/passwords",
         "/run/release": f"{place}/release",
         "/run/mail": f"{place}/mail",
