@@ -8,14 +8,16 @@ at a time.
     cold  the first one after the site was mounted anew and its PHP workers started anew
     warmed up  likewise, but the cluster's php nodes have made the site's `warm-up` page before they were ready
 
-The machines share the processors of this one, so seconds say little: what is compared is processor time of the machines'
-QEMUs for a page, above what they take when nobody asks. For two PHP machines against one, each machine is thought to have a
+The machines share the processors of this one, whose speed may change from minute to minute. So each round gives a ratio of its own; their
+median is printed, with the range in which it lies (95 %; with fewer than six rounds: all of them). Processor time is that of the machines'
+QEMUs for a page, above what they take when nobody asks. For two PHP machines against one (the wiki only), each machine is thought to have a
 processor of its own: the busiest one then says how many pages a second there can be.
 """
 
 import argparse
 import concurrent.futures
 import http.client
+import math
 import os
 import re
 import secrets
@@ -306,6 +308,15 @@ def pages(port: int, page: str, count: int, at_once: int = 1) -> Callable[[], ob
     return ask
 
 
+def median_and_range(values: Sequence[float]) -> str:
+    """By the sign test, which needs no law of the noise: each value is as likely above the true median as below."""
+    ordered, count = sorted(values), len(values)
+    outside = 0
+    while sum(math.comb(count, below) for below in range(outside + 2)) <= 0.025 * 2 ** count:
+        outside += 1
+    return f"{statistics.median(ordered):.2f} ({ordered[outside]:.2f} to {ordered[-1 - outside]:.2f})"
+
+
 def beside(demo: Demo, local: Local, page: str, count: int, cold: int) -> None:
     """Cold and warm, in turns."""
     sites: dict[str, tuple[Local | Demo, Machines]] = {
@@ -338,11 +349,12 @@ def beside(demo: Demo, local: Local, page: str, count: int, cold: int) -> None:
     print(f"| {page} | local disk, s | cluster, s | times | its processor time, local | cluster | times |")
     print("|---|---|---|---|---|---|---|")
     for kind in ("cold", "warmed up", "warm") if cold else ("warm",):
-        cells: list[float] = []
+        cells = [kind]
         for index in (0, 1):
-            one, other = (statistics.median(pair[index] for pair in found[kind, name]) for name in ("local", "cluster"))
-            cells += [one, other, other / one]
-        print(f"| {kind} | " + " | ".join(f"{cell:.2f}" for cell in cells) + " |", flush=True)
+            ones, others = ([spent[index] for spent in found[kind, name]] for name in ("local", "cluster"))
+            cells += [f"{statistics.median(ones):.2f}", f"{statistics.median(others):.2f}",
+                      median_and_range([other / one for one, other in zip(ones, others)])]
+        print(f"| {' | '.join(cells)} |", flush=True)
 
 
 def capacity(demo: Demo, names: Sequence[str], page: str, count: int) -> float:
@@ -356,9 +368,17 @@ def capacity(demo: Demo, names: Sequence[str], page: str, count: int) -> float:
     return count / max(spent.values())
 
 
+def one_against_two(demo: Demo, page: str) -> None:
+    both = capacity(demo, list(nodes.NODES), page, 200)
+    demo.demo("stop", "php2")
+    wait_for("php1 alone", lambda: demo.members("web1")["php2"]["state"] in ("dead", "left"))
+    one = capacity(demo, [name for name in nodes.NODES if name != "php2"], page, 100)
+    print(f"pages a second, a processor for each machine: {one:.2f} with one PHP machine, {both:.2f} with two: {both / one:.2f} times", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--count", type=int, default=10, help="rounds of warm pages (10)")
+    parser.add_argument("--count", type=int, default=40, help="rounds of warm pages, three of them each (40)")
     parser.add_argument("--cold", type=int, default=3, help="rounds of first pages, which take minutes each (3)")
     parser.add_argument("--app", choices=PAGES, default="dokuwiki", help="whose pages (dokuwiki)")
     options = parser.parse_args()
@@ -379,12 +399,8 @@ def main() -> None:
         for page in PAGES[options.app]:
             beside(demo, local, page, options.count, options.cold)
         local.kill()
-        both = capacity(demo, list(nodes.NODES), page, 20 * options.count)
-        demo.demo("stop", "php2")
-        wait_for("php1 alone", lambda: demo.members("web1")["php2"]["state"] in ("dead", "left"))
-        one = capacity(demo, [name for name in nodes.NODES if name != "php2"], page, 10 * options.count)
-        print(f"pages a second, a processor for each machine: {one:.2f} with one PHP machine, {both:.2f} with two: "
-              f"{both / one:.2f} times", flush=True)
+        if options.app == "dokuwiki":
+            one_against_two(demo, page)
     finally:
         if local:
             local.kill()
