@@ -10,6 +10,7 @@
  * filesystem with files in as many pieces as an inode has room for, deletes them, and tells how
  * much space came back; with "again" it waits for that on a filesystem that was left so. With
  * "direct" it writes the records as a database does, past the page cache into room reserved before.
+ * With "scratch" it writes files and deletes them, and tells what each deletion wrote to the disk.
  *
  * With "handles" it opens a directory by its handle, as nfsd does, while that directory is removed,
  * with nothing in the caches, again and again; "ROUND n" after each. When they wait for each other,
@@ -35,6 +36,8 @@
 #include <unistd.h>
 
 #define RECORD_BYTES   512
+#define SCRATCH_FILES  9
+#define SCRATCH_KIB    256u
 #define DIRECT_RECORDS 1000
 #define FOREVER	       "2147483647"
 #define KIB	       1024
@@ -268,6 +271,32 @@ static void full(void)
 	printf("ENDED\n");
 }
 
+static unsigned long written_kib(void)
+{
+	FILE *file = fopen("/proc/diskstats", "r");
+	unsigned long sectors = 0;
+
+	need(file && fscanf(file, "%*u %*u vda %*u %*u %*u %*u %*u %*u %lu", &sectors) == 1,
+	     "diskstats");
+	fclose(file);
+	return sectors / 2;
+}
+
+static void scratch(void)
+{
+	static const char content[SCRATCH_KIB * KIB];
+
+	for (int i = 0; i < SCRATCH_FILES; i++) {
+		int fd = made("/data/scratch");
+		need(write(fd, content, sizeof(content)) == sizeof(content) && close(fd) == 0,
+		     "write");
+		const unsigned long before = written_kib();
+		need(unlink("/data/scratch") == 0, "delete");
+		printf("WRITTEN %lu of %u\n", written_kib() - before, SCRATCH_KIB);
+	}
+	printf("ENDED\n");
+}
+
 struct opener {
 	pthread_t thread;
 	int mount;
@@ -363,6 +392,8 @@ int main(int argc, char **argv)
 		printf("BACK %u of %u\n", free_in_the_end(TAKEN_KIB), TAKEN_KIB);
 	} else if (argc > 1 && strcmp(argv[1], "direct") == 0) {
 		write_directly();
+	} else if (argc > 1 && strcmp(argv[1], "scratch") == 0) {
+		scratch();
 	} else if (argc > 1 && strcmp(argv[1], "handles") == 0) {
 		open_what_is_removed();
 	} else {

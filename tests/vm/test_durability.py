@@ -177,6 +177,18 @@ def test_the_stock_module_is_seen_to_keep_it_until_ours_mounts_it(parts, tmp_pat
     assert back and int(back[1]) >= int(back[2]), text[-2000:]
 
 
+@pytest.mark.parametrize("stock", [False, pytest.param(True, marks=with_stock_module)])
+def test_a_temporary_file_is_not_written_when_it_is_deleted_but_with_the_stock_module(parts, tmp_path, stock):
+    """Most of them: the journal's own commit, every five seconds, may meet one."""
+    archive, disk = tmp_path / "initrd", tmp_path / "disk"
+    initrd(parts, archive, stock)
+    format_disk(parts, disk)
+    text = lines_until(boot(parts, archive, disk, "scratch"), "ENDED\n", 180)
+    assert "ENDED\n" in text, text[-2000:]
+    written = [int(kib) >= int(size) for kib, size in re.findall(r"WRITTEN (\d+) of (\d+)\n", text)]
+    assert written.count(stock) > len(written) / 2, text
+
+
 def rounds(parts, tmp_path, stock, most):
     """How often a directory was opened by its handle while it was removed, and whether that ended for ever."""
     archive, disk = tmp_path / "initrd", tmp_path / "disk"
