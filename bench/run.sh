@@ -20,7 +20,7 @@
 #   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
-#           second PHP machine adds (some 10 minutes; only when asked for; `--count N` rounds)
+#           second PHP machine adds (6 minutes, with `--app wordpress` 25; only when asked for; `--count N` rounds)
 #   all     size and build (the default)
 
 set -euo pipefail
