@@ -18,7 +18,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/param.h>
@@ -30,10 +29,11 @@
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/config/values.h"
 #include "src/worker/worker.h"
 
 #define EVERY	      "--every="
-#define EVERY_MS      30000
+#define EVERY_S	      30
 #define LOOK_MS	      5000
 #define RETRY_MS      10000
 #define PATIENCE_S    10
@@ -192,32 +192,27 @@ static void pass_on_the_rest(struct access_log *log)
 	while (oldest.bytes > 0 && pass_on(log, &oldest) && oldest.full);
 }
 
-/* 0: it is no number from 1 to 65535. */
-static uint16_t small_number(const char *text)
-{
-	char *end;
-	const long number = strtol(text, &end, 10);
-
-	return *end || number < 1 || number > UINT16_MAX ? 0 : (uint16_t)number;
-}
-
 int access_log_worker(int argc, char **argv)
 {
-	static struct access_log log = {.every_ms = EVERY_MS};
+	static struct access_log log;
+	int64_t every_s = EVERY_S, port;
+	bool understood = true;
 
 	if (argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0) {
-		log.every_ms = 1000u * small_number(argv[1] + strlen(EVERY));
+		understood = number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s);
 		argc--;
 		argv++;
 	}
-	log.port = argc > 5 ? small_number(argv[4]) : 0;
-	if (log.port == 0 || log.every_ms == 0 || argc - 5 > ADDRESSES_MAX) {
+	if (!understood || argc < 6 || argc - 5 > ADDRESSES_MAX ||
+	    !number_in(argv[4], 1, UINT16_MAX, &port)) {
 		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
 		return 2;
 	}
 	const char *path = argv[1];
 	log.root = argv[2];
 	log.script = argv[3];
+	log.port = (uint16_t)port;
+	log.every_ms = (uint32_t)every_s * 1000;
 	for (int i = 5; i < argc; i++)
 		if (inet_pton(AF_INET, argv[i], &log.address[log.addresses++]) != 1) {
 			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);

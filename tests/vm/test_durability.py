@@ -9,6 +9,8 @@ And a file in 243 pieces, as many as an inode has room for, was deleted on a fil
 space stayed taken, also after a restart, because OCFS2 wanted blocks for a tree that a deletion does not make any larger.
 
 And right after a takeover, threads of nfsd that met a directory which was just being removed waited for each other for ever.
+
+And each temporary table of the database was written to the disks, and waited for, as it was deleted.
 """
 
 import os
