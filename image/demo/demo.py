@@ -346,10 +346,10 @@ class Demo:
 
     def accept_off(self, machine):
         """Other commands may switch machines off while the site is waited for; what has ended by itself is an error."""
-        with contextlib.suppress(Busy), self.state.locked():
+        with contextlib.suppress(Busy), self.state.still():
             if not self.switch.pid():
                 raise DemoError("powered off from elsewhere")
-            if machine.process.recorded():
+            if machine.process.recorded() and not machine.running():  # it may have been started since it was seen off
                 raise DemoError(self.report(f"{machine.name} went off"))
 
     def report(self, text):

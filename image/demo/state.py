@@ -11,6 +11,8 @@ import os
 import signal
 import socket
 import threading
+from collections.abc import Iterator
+from typing import TextIO
 
 
 class DemoError(Exception):
@@ -200,14 +202,21 @@ class State:
         return Process(self.in_run(name + ".pid"))
 
     @contextlib.contextmanager
-    def locked(self, wait=False):
-        """Held by the commands that start and stop machines, one at a time; Busy unless it is to be waited for."""
+    def still(self, wait: bool = False) -> Iterator[TextIO]:
+        """For a short look, during which no command starts or stops a machine; Busy if one is at it, unless that is to be waited for."""
         self.make()
         with open(os.path.join(self.path, "lock"), "w", encoding="ascii") as file:
             try:
-                fcntl.flock(file, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
+                fcntl.flock(file, fcntl.LOCK_SH | (0 if wait else fcntl.LOCK_NB))
             except BlockingIOError as error:
                 raise Busy(f"another demo command is at work on {self.path}") from error
+            yield file
+
+    @contextlib.contextmanager
+    def locked(self, wait=False):
+        """Held by the commands that start and stop machines, one at a time. Busy as `still` is; one that only looks is waited for."""
+        with self.still(wait) as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
             yield
 
     def connect(self, name, timeout=None):

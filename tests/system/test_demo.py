@@ -72,6 +72,13 @@ class Demo:
             text=True,
         )
 
+    def start_waiting(self):
+        """An `up` that has started all machines, and so lets other commands work."""
+        waiting = self.start("up")
+        until(lambda: len(self.pids()) == 7)
+        with State(str(self.state)).locked(wait=True):
+            return waiting
+
     def run(self, *words, code=0):
         done = self.start(*words)
         out, errors = done.communicate(timeout=120)
@@ -357,8 +364,7 @@ def test_machines_can_be_mended_while_up_waits_for_the_site(demo):
     """It kept every other command off until its deadline, also those that would have brought the site up."""
     demo.ill("web1", "mute")
     demo.ill("php2", "mute")
-    waiting = demo.start("up")
-    until(lambda: len(demo.pids()) == 7)
+    waiting = demo.start_waiting()
     demo.run("kill", "php2")
     demo.run("kill", "web1")
     assert "hi" in demo.run("ctl", "data1", "echo", "hi", code=3)[0]
@@ -371,10 +377,23 @@ def test_machines_can_be_mended_while_up_waits_for_the_site(demo):
     assert "php2     off" in errors and demo.nodes()["php2"] == "off"
 
 
+def test_up_that_looks_at_a_machine_which_is_off_refuses_no_command(demo):
+    """It looks four times a second, and a command that came in that moment was told that another one is at work."""
+    demo.ill("web1", "mute")
+    waiting = demo.start_waiting()
+    demo.run("kill", "php2")
+    end = time.monotonic() + 3
+    while time.monotonic() < end:
+        with State(str(demo.state)).locked():
+            pass
+    assert waiting.poll() is None, "it goes on waiting"
+    demo.run("down")
+    waiting.communicate(timeout=60)
+
+
 def test_down_while_up_waits_for_the_site(demo):
     demo.ill("web1", "mute")
-    waiting = demo.start("up")
-    until(lambda: len(demo.pids()) == 7)
+    waiting = demo.start_waiting()
     demo.run("down")
     _, errors = waiting.communicate(timeout=60)
     assert waiting.returncode == 1 and "demo: powered off from elsewhere" in errors
