@@ -1,6 +1,7 @@
 """Faults by a seeded schedule on the six machines, while clients note what they are promised. ./build.sh test chaos
 
-    chaos.py [--seed N] [--minutes M] [--only FAMILY[,FAMILY…]] [--fault NAME]… [--list] [--clients N] [--database] [--directory DIR]
+    chaos.py [--seed N] [--minutes M] [--only FAMILY[,FAMILY…]] [--fault NAME]… [--list] [--clients N] [--database]
+             [--upgrade-from COMMIT] [--directory DIR]
 
 --fault: these, in this order, instead of a schedule of M minutes (with --minutes as well: what of them is begun in that time); --list prints
 their names. Ends with 0 if every promise was kept on both disks, the cluster healed after each fault, the site was served again while a fault lasted
@@ -9,6 +10,7 @@ schedule.
 """
 
 import argparse
+import itertools
 import math
 import os
 import random
@@ -24,6 +26,7 @@ import clients as visitors  # noqa: E402
 import evidence  # noqa: E402
 import faults  # noqa: E402
 import nodes  # noqa: E402
+import upgrade  # noqa: E402
 from consoles import Watch  # noqa: E402
 from timeline import SITE, Timeline  # noqa: E402
 
@@ -51,6 +54,8 @@ def parse(argv):
     parser.add_argument("--list", action="store_true", help="print the names of all faults")
     parser.add_argument("--clients", type=int, default=CLIENTS, help=f"that many ({CLIENTS})")
     parser.add_argument("--database", action="store_true", help="each site has a database as well, and clients commit rows")
+    parser.add_argument("--upgrade-from", metavar="COMMIT",
+                        help="set up by that release; a machine of each role is upgraded before the faults, the others after them")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "chaos"), help="where the machines and the timeline are kept")
     options = parser.parse_args(argv)
     if options.list:
@@ -63,6 +68,10 @@ def parse(argv):
     unknown = set(options.families) - set(faults.catalogue())
     if unknown:
         parser.error(f"--only: found {', '.join(sorted(unknown))}, expected {', '.join(sorted(faults.catalogue()))}")
+    if options.upgrade_from is not None:
+        name, options.upgrade_from = options.upgrade_from, upgrade.commit_of(options.upgrade_from)
+        if not options.upgrade_from:
+            parser.error(f"--upgrade-from: found {name!r}, expected a commit, a tag or a branch of this checkout")
     if options.seed is None:
         options.seed = random.SystemRandom().randrange(1, 1000000)
     if options.minutes is None:
@@ -269,7 +278,7 @@ class Chaos:
 
     def __init__(self, options):
         self.options = options
-        self.cluster = nodes.Cluster(options.directory)
+        self.cluster = upgrade.Cluster(options.directory, options.upgrade_from) if options.upgrade_from else nodes.Cluster(options.directory)
 
     def rehearse(self):
         """Each NFS address goes away and home again. What a machine runs for the first time is translated by the emulator, and the first
@@ -281,17 +290,25 @@ class Chaos:
                 for share in SHARES:
                     self.cluster.page("/who.php?json", share)
 
-    def trouble(self, run):
-        end = time.monotonic() + self.options.minutes * 60
-        count, good = 0, True
+    def plan(self):
+        """(fault, hold, peace), each when the one before is over. Upgrades do not count against the minutes."""
         options = self.options
+        yield from self.upgrades(upgrade.BEFORE_THE_FAULTS)
+        end = time.monotonic() + options.minutes * 60
         chosen = faults.in_order(options.seed, options.fault) if options.fault else faults.schedule(options.seed, options.families)
-        for fault, hold, peace in chosen:
-            if not good or time.monotonic() >= end:
-                break
+        yield from itertools.takewhile(lambda _: time.monotonic() < end, chosen)
+        yield from self.upgrades(upgrade.AFTER_THE_FAULTS)
+
+    def upgrades(self, names):
+        return [(upgrade.upgraded(node), 0, 1) for node in names if self.options.upgrade_from]
+
+    def trouble(self, run):
+        count = 0
+        for fault, hold, peace in self.plan():
             count += 1
             self.cluster.favour_data()
-            good = run.one(fault, hold, peace)
+            if not run.one(fault, hold, peace):
+                break
         return count
 
     def examine(self, run):
@@ -329,6 +346,7 @@ class Chaos:
         words += [f"--only {options.only}"] if options.only and not options.fault else []
         words += [f"--clients {options.clients}"] if options.clients != CLIENTS else []
         words += ["--database"] if options.database else []
+        words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else []
         return " ".join(words)
 
     def report(self, run, count):

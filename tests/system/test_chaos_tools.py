@@ -34,12 +34,27 @@ def test_a_seed_is_the_same_schedule_each_time_and_another_one_another():
 
 
 def test_the_command_that_is_printed_repeats_the_schedule():
-    options = chaos.parse(["--only", "clock,two", "--minutes", "0.5", "--clients", "2"])
+    options = chaos.parse(["--only", "clock,two", "--minutes", "0.5", "--clients", "2", "--upgrade-from", "HEAD"])
     again = chaos.Chaos(options).again()
     assert again.startswith("./build.sh test chaos ")
     repeated = chaos.parse(again.split()[3:])
     assert vars(repeated) == vars(options)
     assert first(options.seed, families=options.families) == first(repeated.seed, families=repeated.families)
+
+
+def test_faults_meet_both_releases_in_each_role_and_all_are_upgraded_in_the_end():
+    options = chaos.parse(["--upgrade-from", "HEAD", "--fault", "power cut of data1"])
+    names = [fault.name for fault, _, _ in chaos.Chaos(options).plan()]
+    before = names[:names.index("power cut of data1")]
+    for role in (faults.DATA, faults.PHP, faults.WEB):
+        assert sum(f"{node} is upgraded" in before for node in role) == 1
+    assert sorted(names) == sorted(["power cut of data1", *(f"{node} is upgraded" for node in faults.NODES)])
+
+
+def test_a_release_that_is_not_there_is_refused(capsys):
+    with pytest.raises(SystemExit):
+        chaos.parse(["--upgrade-from", "no-such-release"])
+    assert "--upgrade-from: found 'no-such-release', expected a commit" in capsys.readouterr().err
 
 
 def test_two_faults_at_once_leave_a_machine_a_role_and_a_majority():

@@ -117,9 +117,13 @@ class Cluster:
 
     # --- the demo's own commands
 
+    def command(self, _words):
+        """Which demo is given these words: this checkout's, without looking at the build again."""
+        return ["/usr/bin/python3", os.path.join(DEMO, "demo.py")]
+
     def demo(self, *words, code=0, timeout=400):
-        """./build.sh demo WORDS, without looking at the build again. code=None: any."""
-        done = subprocess.run(["/usr/bin/python3", os.path.join(DEMO, "demo.py"), "--state", self.state.path, *words],
+        """./build.sh demo WORDS. code=None: any."""
+        done = subprocess.run([*self.command(words), "--state", self.state.path, *words],
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
         if code is not None:
             assert done.returncode == code, f"demo {' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}"

@@ -1,0 +1,57 @@
+"""A cluster in the middle of an upgrade: it is set up by an earlier commit, and its machines come to this checkout one by one."""
+
+import os
+import shutil
+import subprocess
+
+import faults
+import nodes
+
+BEFORE_THE_FAULTS = ("web1", "php1", "data1")  # so that each role has a machine of either release
+AFTER_THE_FAULTS = ("web2", "php2", "data2")
+
+
+def commit_of(name):
+    """The hash of a commit, a tag or a branch of this checkout; None if it has no such."""
+    done = subprocess.run(["git", "-C", nodes.TOP, "rev-parse", "--verify", "--quiet", "--end-of-options", name + "^{commit}"],
+                          capture_output=True, text=True, check=False)
+    return done.stdout.strip() or None
+
+
+def version_in(build):
+    return subprocess.run([os.path.join(build, "supervisor"), "version"], capture_output=True, text=True, check=True).stdout
+
+
+class Cluster(nodes.Cluster):
+    """The earlier commit's own demo makes the disks and the cluster file, and switches on the machines that are still `behind`."""
+
+    def __init__(self, directory, commit):
+        super().__init__(directory)
+        self.commit, self.behind = commit, set(nodes.NODES)
+        self.earlier = os.path.join(os.path.abspath(directory), "earlier")
+        self.earlier_build = os.path.join(self.earlier, "build")
+
+    def command(self, words):
+        if words[-1] == "up" or (words[0] == "start" and words[1] in self.behind):
+            return ["env", f"BUILD={self.earlier_build}", os.path.join(self.earlier, "build.sh"), "demo"]
+        return super().command(words)
+
+    def up(self, *options):
+        """This checkout's images are baked first: that would hold the clients up."""
+        shutil.rmtree(self.earlier, ignore_errors=True)
+        subprocess.run(["git", "clone", "--quiet", "--no-checkout", nodes.TOP, self.earlier], check=True)
+        subprocess.run(["git", "-C", self.earlier, "checkout", "--quiet", "--detach", self.commit], check=True)
+        self.state.make()
+        nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, database="--database" in options).prepare(print)
+        return super().up(*options)
+
+    def upgrade(self, node):
+        """As docs/OPERATE.md has it."""
+        assert self.do(node, "version") == version_in(self.earlier_build), f"{node} does not run the earlier release"
+        self.behind.remove(node)
+        faults.restart(self, node)
+        assert self.do(node, "version") == version_in(nodes.BUILD), f"{node} does not run this checkout's program"
+
+
+def upgraded(node):
+    return faults.Fault(f"{node} is upgraded", [node], lambda c: c.upgrade(node), hold=(0, 0), unnoticed=True)
