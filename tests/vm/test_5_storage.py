@@ -21,14 +21,15 @@ WATCHDOG_S = 30 if recipe.STRICT_READS else 10  # with strict reads both must ha
 
 
 def with_trouble(node):
-    """A data machine with a shorter watchdog, and two services that wait for SIGUSR1: one freezes process 1, one makes a file in many
-    pieces, and then takes all space that is left (tests/vm/trouble.c)."""
+    """A data machine with a shorter watchdog, and services that make trouble at SIGUSR1: tests/vm/trouble.c tells which."""
     trouble = "kind = daemon\nstart = /usr/share/supervisor/site/trouble {}\nrestart = never\ncapabilities = all\n"
     with open(os.path.join(TOP, "profiles/data.profile"), encoding="utf-8") as file:
         profile = re.sub(r"(?m)^watchdog = .*", f"watchdog = {WATCHDOG_S}s", file.read())
-    return {"profiles/data.profile": re.sub(r"(?m)^services = ", "services = freeze fill ", profile),
+    return {"profiles/data.profile": re.sub(r"(?m)^services = ", "services = freeze fill hold discard ", profile),
             "services/freeze.service": trouble.format("freeze"),
-            "services/fill.service": trouble.format(f"fill /data/{share_of(node)}")}
+            "services/fill.service": trouble.format(f"fill /data/{share_of(node)}"),
+            "services/hold.service": trouble.format("hold /data/a.example/orphan"),
+            "services/discard.service": trouble.format("discard /data/a.example/orphan")}
 
 
 def share_of(node):
@@ -247,7 +248,7 @@ def test_the_last_survivor_goes_on_by_itself_and_the_other_one_waits_for_it(clus
     before = visits(cluster)
     cluster.demo("kill", "data1")
     for node in of_role("data"):
-        cluster.configure(node, with_trouble(node))  # for the next two tests
+        cluster.configure(node, with_trouble(node))  # for the next three tests
     # What is on this disk is not the last that was written.
     cluster.demo("start", "data2")
     wait_for("data2 waits", lambda: waits_to_write(cluster, "data2"))
@@ -255,6 +256,19 @@ def test_the_last_survivor_goes_on_by_itself_and_the_other_one_waits_for_it(clus
     whole_again(cluster, before)
     for node in of_role("data"):
         cluster.configure(node, {})
+
+
+def make_trouble(cluster, node, service, said):
+    """The service's log, once it has said that."""
+    cluster.do(node, "kill", service, "USR1")
+    return wait_for(f"{service} of {node} says {said}", lambda: said in (log := cluster.do(node, "log", service)) and log)
+
+
+def test_a_deleted_file_is_written_all_the_same_for_the_other_machine_that_has_it_open(cluster):
+    """Our module drops what a deleted file has in the page cache: point 10 of its patch."""
+    make_trouble(cluster, "data2", "hold", "open")
+    make_trouble(cluster, "data1", "discard", "deleted")
+    assert "it holds: last words" in make_trouble(cluster, "data2", "hold", "it holds")
 
 
 def fill_up(cluster):
@@ -267,8 +281,7 @@ def fill_up(cluster):
 def test_a_full_filesystem_takes_writes_again_as_soon_as_files_in_many_pieces_are_deleted(cluster, measured):
     try:
         for node in of_role("data"):
-            cluster.do(node, "kill", "fill", "USR1")
-            wait_for(f"{node} has made its pieces", lambda name=node: "pieces" in cluster.do(name, "log", "fill"))
+            make_trouble(cluster, node, "fill", "pieces")
         wait_for("the filesystem is full", lambda: fill_up(cluster))
         for share in SHARES:
             assert cluster.fcgi("php2", "fill.php", share=share, do="try")["kept"] is False

@@ -11,6 +11,8 @@
  *   nofork   lets the kernel make no more processes, whoever asks
  *   fill     in the directory that comes next, first makes a file in as many pieces as an inode of
  *            OCFS2 has room for; then, each time, another one of all space that is left
+ *   hold     first opens the file that comes next; then tells what is in it, and closes it
+ *   discard  writes a line into the file that comes next, and deletes it with no flush
  *
  * Without arguments it is an emergency shell: the first one of a boot exits with 0, the next
  * with 1.
@@ -187,6 +189,37 @@ static void fill(const char *directory)
 	chdir("/"); /* it must not be in the way of an unmount */
 }
 
+static void hold(const char *path)
+{
+	static int fd = -1;
+	char text[64] = "";
+
+	if (fd < 0) {
+		fd = open(path, O_RDONLY | O_CREAT, 0666);
+		if (fd < 0)
+			die(path);
+		puts("open");
+		return;
+	}
+	if (read(fd, text, sizeof(text) - 1) < 0)
+		die(path);
+	close(fd);
+	fd = -1;
+	printf("it holds: %s\n", text);
+}
+
+static void discard(const char *path)
+{
+	/* It is longer than a block, so that it is not kept in the inode. */
+	static const char text[2 * BLOCK] = "last words";
+	const int fd = open(path, O_WRONLY);
+
+	if (fd < 0 || write(fd, text, sizeof(text)) != sizeof(text) || close(fd) < 0 ||
+	    unlink(path) < 0)
+		die(path);
+	puts("deleted");
+}
+
 static int emergency_shell(void)
 {
 	char here[64] = "";
@@ -241,5 +274,9 @@ int main(int argc, char **argv)
 			put("/proc/sys/kernel/threads-max", "1");
 		else if (strcmp(argv[1], "fill") == 0 && argc > 2)
 			fill(argv[2]);
+		else if (strcmp(argv[1], "hold") == 0 && argc > 2)
+			hold(argv[2]);
+		else if (strcmp(argv[1], "discard") == 0 && argc > 2)
+			discard(argv[2]);
 	}
 }
