@@ -42,9 +42,10 @@ def starter(tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as server, open(tmp_path / "log", "ab", buffering=0) as file:
         server.settimeout(DEADLINE_S)
 
-        def start(lines, every_s):
+        def start(lines, every_s=None):
             file.write(lines)
-            arguments = [f"--every={every_s}", tmp_path / "log", "/srv/a.example", "/log.php", str(server.getsockname()[1]), "127.0.0.1"]
+            arguments = [] if every_s is None else [f"--every={every_s}"]
+            arguments += [tmp_path / "log", "/srv/a.example", "/log.php", str(server.getsockname()[1]), "127.0.0.1"]
             with open(tmp_path / "own", "ab") as own:
                 workers.append(subprocess.Popen([BINARY, "worker", "access-log", *arguments], stdout=own))
             return types.SimpleNamespace(php=server, file=file, shown=(tmp_path / "own").read_bytes, worker=workers[-1])
@@ -54,13 +55,15 @@ def starter(tmp_path):
         worker.wait()
 
 
-def test_a_site_with_visitors_all_the_time_has_its_lines_collected(start):
+@pytest.mark.parametrize("every_s, collected_s", [(2, 2), (None, 30)], ids=["as told", "by default"])
+def test_a_site_with_visitors_all_the_time_has_its_lines_collected(start, every_s, collected_s):
     """Each portion keeps a PHP worker, and waits for both disks. One after the other, they would be a visitor who never rests."""
-    log = start(b"first\n", every_s=2)
     before = time.monotonic()
+    log = start(b"first\n", every_s)
+    log.php.settimeout(collected_s + DEADLINE_S)
     assert take(log.php, meanwhile=lambda: log.file.write(b"second\n")) == b"first\n"
     assert take(log.php) == b"second\n"
-    assert time.monotonic() - before >= 2
+    assert time.monotonic() - before >= collected_s
 
 
 def test_lines_that_wait_are_shown_and_go_when_it_is_stopped(start):
