@@ -236,7 +236,8 @@ class Timeline:
         return best[1]
 
     def lines(self, name, since, until):
-        names = [service["name"] for service in self.cluster.status(name)["services"]]
+        """All but the access logs, which have a line for each of the clients' requests."""
+        names = [service["name"] for service in self.cluster.status(name)["services"] if not service["name"].startswith("access-log@")]
         for service in names:
             with contextlib.suppress(nodes.agent.Refused, nodes.agent.NoAnswer):
                 for line in self.cluster.read(name, f"/run/supervisor/log/{service}.log").splitlines():
