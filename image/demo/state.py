@@ -216,6 +216,7 @@ class State:
     def locked(self, wait=False):
         """Held by the commands that start and stop machines, one at a time. Busy as `still` is; one that only looks is waited for."""
         with self.still(wait) as file:
+            # The kernel gives the shared lock up before it waits, so two commands that come at once take turns.
             fcntl.flock(file, fcntl.LOCK_EX)
             yield
 

@@ -24,6 +24,7 @@ DEMO = TOP / "image/demo/demo.py"
 NODES = ("data1", "data2", "php1", "php2", "web1", "web2")
 sys.path.insert(0, str(TOP / "image/demo"))
 
+import demo as command  # pylint: disable=wrong-import-position
 import machine as machines  # pylint: disable=wrong-import-position
 from state import Process, State, start_time  # pylint: disable=wrong-import-position
 from supervised import SANITIZED, free_port  # pylint: disable=wrong-import-position
@@ -389,6 +390,11 @@ def test_up_that_looks_at_a_machine_which_is_off_refuses_no_command(demo):
     assert waiting.poll() is None, "it goes on waiting"
     demo.run("down")
     waiting.communicate(timeout=60)
+
+
+def test_a_machine_that_was_started_since_up_saw_it_off_has_not_gone_off(up):
+    waiting = command.Demo(command.parse(up.words[2:]))
+    waiting.accept_off(waiting.machine("php2"))  # raises DemoError if it takes the machine for lost
 
 
 def test_down_while_up_waits_for_the_site(demo):
