@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -375,6 +376,26 @@ static bool waits_for_a_disk(const struct instance *instance)
 	small_file_read(AT_FDCWD, path, text, sizeof(text));
 	const char *state = strrchr(text, ')'); /* the name before it may hold anything */
 	return state && strncmp(state, ") D", 3) == 0;
+}
+
+/* How long its main process could have run and others did: the second number of its schedstat, in
+ * nanoseconds. 0 where the kernel does not count that. */
+static uint64_t waited_for_a_processor_ms(const struct instance *instance)
+{
+	char path[32], text[96];
+
+	snprintf(path, sizeof(path), "/proc/%d/schedstat", (int)instance->pid);
+	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	const char *second = strchr(text, ' ');
+	return second ? strtoull(second, NULL, 10) / 1000000 : 0;
+}
+
+void probe_excuse_start(const struct instance *instance, struct life *life)
+{
+	if (life->state == LIFE_STARTING)
+		life_extend(life, life->since_ms,
+			    instance->policy.start_timeout_ms +
+				    waited_for_a_processor_ms(instance));
 }
 
 bool probe_is_stuck(const struct instance *instance)

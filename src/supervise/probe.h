@@ -58,6 +58,12 @@ void probe_ping(struct instance *instance);
 void probe_trigger(struct instance *instance);
 void probe_set_watchdog(struct instance *instance, uint32_t watchdog_ms);
 
+/*
+ * Its life's deadline has come. That of a start moves on by the time in which it waited for a
+ * processor: many that start at once would else be ended together, and begin anew together, for
+ * ever.
+ */
+void probe_excuse_start(const struct instance *instance, struct life *life);
 /* Its life's deadline has passed: into instance->reason what was awaited for how long. */
 void probe_note_timeout(struct instance *instance, enum life_state state);
 /* It is not restarted, since it waits for a disk or a file server, but answers nobody meanwhile. */

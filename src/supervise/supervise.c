@@ -428,6 +428,8 @@ static uint64_t run_timers(struct supervisor *sv)
 		struct instance *instance = sv->instance[i];
 		struct life *life = &sv->service[i].life;
 		if (life->deadline_ms && life->deadline_ms <= now_ms)
+			probe_excuse_start(instance, life);
+		if (life->deadline_ms && life->deadline_ms <= now_ms)
 			supervise_event(sv, (uint16_t)i, LIFE_TIMER);
 		if (instance->idle_at_ms && instance->idle_at_ms <= now_ms &&
 		    demand_is_unused(instance))

@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import time
 
 from supervised import BINARY, Supervised, wait_for
 
@@ -89,6 +90,22 @@ def test_a_hung_start_ends_by_its_deadline_and_says_so(namespace):
     with Supervised({"hung": hung}, "hung", namespace) as s:
         s.wait_state("hung", "failed")
         assert s.status("hung")["why"] == "not ready in 200 ms: still running"
+
+
+def test_many_that_start_on_one_processor_are_not_blamed_for_waiting_for_it(namespace):
+    """Else all would be ended together, and begin anew together, for ever. One that only goes round in circles is ended all the same."""
+    def busy(until, timeout):
+        return (f"kind = oneshot\nrestart = never\nstart-timeout = {timeout}\ncpu-affinity = {min(os.sched_getaffinity(0))}\n"
+                f"start = /bin/sh -c \"until {until}; do :; done\"\n")
+    sites = {f"site{number}": busy("test -e @RUN@/../done", "2s") for number in range(12)}
+    with Supervised(sites | {"endless": busy("false", "100ms")}, " ".join([*sites, "endless"]), namespace) as s:
+        s.wait_state("endless", "failed")
+        assert s.status("endless")["why"] == "not ready in 100 ms: still running"
+        time.sleep(2.5)
+        os.mkdir(s.path("run/done"))
+        for name in sites:
+            wait_for(f"the end of {name}", lambda name=name: s.state(name) in ("ready", "failed"))
+            assert s.state(name) == "ready", s.status(name)["why"]
 
 
 def test_a_program_that_is_not_there_is_named(namespace):
