@@ -29,6 +29,7 @@ ADDRESS6 = "fd00:10:77::100"  # of the web address, as it is at home on this net
 WEB_ADDRESS = f"{NETWORK}.100"
 HOST_ADDRESS = f"{NETWORK}.254/24"
 FAILBACK = os.environ.get("DEMO_FAILBACK", "5s")  # back home soon: people play with this
+HOLD = os.environ.get("DEMO_HOLD")
 PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
@@ -82,6 +83,7 @@ def cluster_file(keys, sites):
     for name, number, role, prefer in addresses:
         lines += ["", f"[address {name}]", f"address = {NETWORK}.{number}/24", f"role = {role}", f"prefer = {prefer}",
                   f"failback = {FAILBACK}"]
+        lines += [f"hold = {HOLD}"] if HOLD else []
         if role == "web":
             lines.append(f"address6 = {ADDRESS6}/64")
     for index, share in enumerate(sites):

@@ -14,7 +14,14 @@ import lone  # noqa: E402
 import nodes  # noqa: E402
 
 # An NFS server forgets a client that is silent for that long: longer than any test waits, so that none passes for that.
-os.environ.setdefault("DEMO_OPTIONS", "nfs-lease = 3m")
+OPTIONS = "nfs-lease = 3m"
+if "SOAK" not in os.environ:
+    # Seven emulated machines on a small host stall, and take seconds to start a program. With the default times, which soak and the chaos suite
+    # keep, they would take each other's addresses away in the middle of a test.
+    OPTIONS += "\nlease = 2s"
+    os.environ.setdefault("DEMO_FAILBACK", "6s")  # three times the lease at least
+    os.environ.setdefault("DEMO_HOLD", "15s")
+os.environ.setdefault("DEMO_OPTIONS", OPTIONS)
 
 REPORTS_MAX = 2  # of a session: the first failures are the ones to read
 

@@ -40,6 +40,7 @@ HOME = {"data1": "serve@nfs-a", "data2": "serve@nfs-b", "web1": "address@web"}  
 DEADLINE_S = 120
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
+UP_S = 2400  # to bake the images too. The demo has a deadline of its own for the machines, at which it tells what they wait for
 FIRMWARE_S = 3
 NICE = 5
 
@@ -154,13 +155,13 @@ class Cluster:
     def up_with(self, app):
         """An application in place of the tests' site, installed if it has an installer."""
         self.choose_port()
-        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", "up", timeout=2400)
+        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", "up", timeout=UP_S)
         self.wait_home(600)
 
     def up(self, *options):
         self.choose_port()
         self.database = "--database" in options
-        return self.demo("--port", str(self.port), "--site", self.site, *options, "up")
+        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *options, "up", timeout=UP_S)
 
     def reset(self):
         if os.path.exists(self.state.path):

@@ -33,18 +33,19 @@ def test_killed_workers_all_at_once_come_back(cluster):
     assert page["pid"] not in before
 
 
-def said_dead(cluster, name):
-    """How often each other node has said that it is dead."""
-    return {node: cluster.do(node, "log", "gossip").count(f"{name} is dead") for node in NODES if node != name}
+def lives(cluster, name):
+    """Which life of it each other node knows."""
+    return {node: cluster.members(node)[name]["generation"] for node in NODES if node != name}
 
 
-def test_a_killed_gossip_process_comes_back_and_its_node_is_not_taken_for_dead(cluster):
-    earlier = said_dead(cluster, "php1")
+def test_a_killed_gossip_process_comes_back_and_its_node_goes_on_in_the_same_life(cluster):
+    """That it is back before anybody calls the node dead takes a real processor: tests/system/test_members.py."""
+    earlier = lives(cluster, "php1")
     before, after = cluster.kill_service("php1", "gossip")
     assert after["starts"] == before["starts"] + 1
     wait_for("all alive for php1", lambda: {m["state"] for m in cluster.members("php1").values()} == {"alive"})
     for node in NODES:
         wait_for(f"php1 alive and ready for {node}", lambda node=node: (
             cluster.members(node)["php1"]["state"], cluster.members(node)["php1"]["ready"]) == ("alive", True))
-    assert said_dead(cluster, "php1") == earlier
+    assert lives(cluster, "php1") == earlier
     assert cluster.page()["php"] in of_role("php")
