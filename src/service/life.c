@@ -7,6 +7,7 @@
 
 /* A service that may restart at once has to wait for so long when it fails again. */
 #define SHORTEST_DELAY_MS 10
+#define SHORTEST_UNDO_MS  10000
 
 struct step {
 	struct life *life;
@@ -377,7 +378,7 @@ static void emptied(struct step *s)
 	if (life->undo_due) {
 		life->undo_due = false;
 		s->actions |= LIFE_DO_UNDO;
-		enter(s, LIFE_UNDOING, s->policy->stop_timeout_ms);
+		enter(s, LIFE_UNDOING, life_undo_timeout_ms(s->policy));
 	} else if (life->stop_asked) {
 		enter(s, LIFE_IDLE, 0);
 	} else if (life->given_up) {
@@ -430,6 +431,14 @@ void life_extend(struct life *life, uint64_t now_ms, uint64_t more_ms)
 
 	if (its_own && life->deadline_ms && now_ms + more_ms > life->deadline_ms)
 		life->deadline_ms = now_ms + more_ms;
+}
+
+uint32_t life_undo_timeout_ms(const struct life_policy *policy)
+{
+	const uint32_t stop_ms = policy->stop_timeout_ms;
+
+	return policy->oneshot || stop_ms == 0 || stop_ms > SHORTEST_UNDO_MS ? stop_ms
+									     : SHORTEST_UNDO_MS;
 }
 
 bool life_is_active(const struct life *life)

@@ -119,6 +119,13 @@ unsigned life_step(struct life *life, const struct life_policy *policy, enum lif
  * `more_ms` from now. Never shortens; no effect where no deadline runs for it. */
 void life_extend(struct life *life, uint64_t now_ms, uint64_t more_ms);
 
+/*
+ * How long its stop command may take; 0: for ever. A daemon has a short time to end so that its stop
+ * command comes soon. But nothing comes after that one: cut off by a stall of the machine, it would
+ * leave for good what it was to take away, such as an address that another node has by now.
+ */
+uint32_t life_undo_timeout_ms(const struct life_policy *policy);
+
 /* Something of it runs or is to be undone: nothing that it requires may go. */
 bool life_is_active(const struct life *life);
 /* Others may stand on it. */

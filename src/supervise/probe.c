@@ -489,7 +489,7 @@ void probe_note_timeout(struct instance *instance, enum life_state state)
 	} else if (state == LIFE_UNDOING) {
 		snprintf(instance->reason, sizeof(instance->reason),
 			 "stop command not done in %s, killed",
-			 duration(policy->stop_timeout_ms, time));
+			 duration(life_undo_timeout_ms(policy), time));
 	}
 }
 

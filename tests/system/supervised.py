@@ -5,6 +5,7 @@ Everything is waited for by asking the supervisor itself, with generous deadline
 """
 
 import contextlib
+import ctypes
 import json
 import os
 import shutil
@@ -20,6 +21,8 @@ SANITIZED = os.path.basename(os.path.dirname(BINARY)) == "asan"
 # Who only asks again and again does so with the product, whatever is tested: a sanitized program takes twenty times as long to start.
 ASKER = os.path.join(os.environ.get("BUILD", os.path.join(TOP, "build")), "supervisor")
 DEADLINE_S = int(os.environ.get("DEADLINE_S", "60"))
+LIBC = ctypes.CDLL(None, use_errno=True)
+PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 0x4206, 0x4207, 0x40000000
 
 
 def open_files(pid):
@@ -84,6 +87,21 @@ def rests(pid, seconds):
     before = wakeups(pid)
     time.sleep(seconds)
     return wakeups(pid) == before
+
+
+class Hung:
+    """A process that does nothing any more until it is killed: not after a signal either, SIGCONT included."""
+
+    def __init__(self, pid):
+        self.pid = pid
+        for request in (PTRACE_SEIZE, PTRACE_INTERRUPT):
+            assert LIBC.ptrace(request, pid, None, None) == 0, os.strerror(ctypes.get_errno())
+        os.waitpid(pid, WAIT_ALL)
+
+    def wait(self):
+        """Its death is told to its parent once it was told here."""
+        while not os.WIFSIGNALED(os.waitpid(self.pid, WAIT_ALL)[1]):
+            pass
 
 
 class Supervised:

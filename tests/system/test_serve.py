@@ -5,7 +5,6 @@ takes it, and clients go on with a server that may not serve them any more.
 """
 
 import contextlib
-import ctypes
 import json
 import os
 import pathlib
@@ -15,7 +14,7 @@ import sys
 
 import pytest
 
-from supervised import SANITIZED, TOP, Supervised, wait_for
+from supervised import SANITIZED, TOP, Hung, Supervised, wait_for
 from test_members import keygen
 
 sys.path.insert(0, os.path.join(TOP, "tests", "helpers"))
@@ -25,9 +24,6 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]
-
-LIBC = ctypes.CDLL(None, use_errno=True)
-PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 0x4206, 0x4207, 0x40000000
 
 NAME = f"nfs{os.getpid()}"  # /run/netns is the machine's
 SERVE = f"serve@{NAME}"
@@ -65,21 +61,6 @@ class Node:
         link = subprocess.run(["nsenter", f"--net=/proc/{os.getpid()}/fd/{self.space}", "ip", "-json", "link", "show", "svc0"],
                               capture_output=True, text=True, check=True).stdout
         return "UP" in json.loads(link)[0]["flags"]
-
-
-class Hung:
-    """A process that does nothing any more until it is killed: not after a signal either, SIGCONT included."""
-
-    def __init__(self, pid):
-        self.pid = pid
-        for request in (PTRACE_SEIZE, PTRACE_INTERRUPT):
-            assert LIBC.ptrace(request, pid, None, None) == 0, os.strerror(ctypes.get_errno())
-        os.waitpid(pid, WAIT_ALL)
-
-    def wait(self):
-        """Its death is told to its parent once it was told here."""
-        while not os.WIFSIGNALED(os.waitpid(self.pid, WAIT_ALL)[1]):
-            pass
 
 
 @pytest.fixture

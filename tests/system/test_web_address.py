@@ -18,7 +18,7 @@ import pytest
 
 import lease_cluster
 from lease_cluster import LeaseCluster
-from supervised import DEADLINE_S, SANITIZED, TOP, wait_for
+from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Hung, wait_for
 
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
@@ -146,10 +146,23 @@ class WebCluster(LeaseCluster):
         wait_for(f"{name} answers at the address", lambda: self.ask() == name)
 
 
+class StallingCluster(WebCluster):
+    """Its machines stand still for a second just when the stop command of the address is to run."""
+
+    def services(self, node):
+        services = super().services(node)
+        if node.role == "web":
+            uncaged = re.sub(r"(?m)^(stop|paths-read|seccomp) = .*\n", "", services["address@"])
+            worker = f"SUPERVISOR_RUN=@RUN@ SUPERVISOR_NODE={node.name} {BINARY} worker"
+            services["address@"] = uncaged + f'stop = /bin/sh -c "sleep 1; {worker} address del %i"\n'
+        return services
+
+
 @pytest.fixture
-def site():
-    with WebCluster({"data1": "data", "data2": "data", "web1": "web", "web2": "web", "php1": "php"}, {"web": ("web", "web1")},
-                    voters=["data1", "data2", "web1"]) as cluster:
+def site(request):
+    kind = getattr(request, "param", WebCluster)
+    with kind({"data1": "data", "data2": "data", "web1": "web", "web2": "web", "php1": "php"}, {"web": ("web", "web1")},
+              voters=["data1", "data2", "web1"]) as cluster:
         cluster.start_site()
         assert not cluster.holds("web2")
         yield cluster
@@ -332,6 +345,7 @@ def test_a_web_server_that_hangs_is_replaced_by_the_spare(site):
     assert not watcher.both
 
 
+@pytest.mark.parametrize("site", [WebCluster, StallingCluster], indirect=True)
 def test_who_keeps_the_address_may_crash(site):
     web1 = site.nodes["web1"].supervised
     before = web1.status("address@web")["pid"]
@@ -342,7 +356,8 @@ def test_who_keeps_the_address_may_crash(site):
         answer, now = site.ask(timeout=2 * DEADLINE_S), web1.status("address@web")
         return answer == "web1" and now["state"] == "ready" and now["pid"] != before and now["pid"]
     pid = wait_for("another one", another)
-    os.kill(web1.outside(pid), signal.SIGSTOP)
+    hung = Hung(web1.outside(pid))
     site.cut("web1")
+    hung.wait()
     site.wait_served("web2")
     wait_for("web1 gave it up without its help", lambda: not site.holds("web1"))
