@@ -11,7 +11,7 @@
 #           ($SUPERVISOR_BIN names it) side by side; the sanitized one runs half of them, all in soak
 #   fuzz    tests/fuzz/fuzz_*.c: libFuzzer targets, FUZZ_SECONDS each (2), from the seeds in
 #           tests/fuzz/corpus/NAME/
-#   vm      tests/vm/test_*.py: virtual machines
+#   vm      tests/vm/test_*.py: virtual machines, with the times for a busy host; in soak with the defaults
 #   chaos   tests/chaos: faults by a seeded schedule on the virtual machines, while clients note what
 #           they are promised: test chaos [--seed N] [--minutes M] (2 minutes)
 #   analyze static analysis by three tools, minutes of it: tests/analyze.py; only when asked for

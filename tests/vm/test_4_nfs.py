@@ -54,11 +54,12 @@ def serves(cluster, node):
         return False
 
 
-def move(cluster, node):
-    """In order: the other data machine is told to stop serving, and may serve again when this one does."""
+def move(cluster, node, meanwhile=lambda: None):
+    """In order: the other data machine is told to stop serving, and may serve again when this one does. From then on the address may go home."""
     other = SERVER if node == OTHER else OTHER
     cluster.do(other, "stop", f"serve@{LEASE}")
     wait_for(f"{node} serves {LEASE}", lambda: serves(cluster, node))
+    meanwhile()
     cluster.do(other, "start", f"serve@{LEASE}", "--no-wait")
 
 
@@ -84,9 +85,10 @@ def test_a_lock_is_kept_when_the_server_is_killed(cluster, measured):
 
 def test_locks_are_kept_when_the_address_moves_and_moves_back(cluster, measured):
     for node in (OTHER, SERVER):
-        answers = keep_through(cluster, lambda node=node: move(cluster, node))
+        def pages_say_so(node=node):
+            wait_for(f"pages say that {node} serves", lambda: cluster.page()["data"] == node)
+        answers = keep_through(cluster, lambda node=node: move(cluster, node, pages_say_so))
         assert_kept(*answers)
-        wait_for(f"pages say that {node} serves", lambda node=node: cluster.page()["data"] == node)
         measured(f"{LEASE} moved to {node}: longest, s", gaps(answers[0], answers[2]))
 
 

@@ -169,6 +169,7 @@ def test_the_spare_takes_the_web_address(cluster, measured, fault):
         wait_for("visitors are served again", lambda: len(visitors.good) > served + 5)
         seconds = time.monotonic() - begin
         assert cluster.certificate() == shown
+    assert cluster.page("/who.php")["web"] == spare
     measured(f"{first} {fault}: nobody served for, s", (visitors.gap(), round(seconds, 1)))
     if fault == "killed":
         back(cluster, first)
@@ -176,10 +177,11 @@ def test_the_spare_takes_the_web_address(cluster, measured, fault):
         cluster.demo("resume", first)
     else:
         cluster.demo("heal")
-    wait_for(f"{first} holds it no more", lambda: holders(cluster) == [spare])
-    wait_for("nor has it visitors", lambda: connected(cluster, first) == 0)
-    cluster.wait_ready([first])
-    assert cluster.page("/who.php")["web"] == spare
+    # Soon the address goes home. That it was given up meanwhile is seen by the visitor who said nothing.
+    wait_for(f"{first} has no visitors any more", lambda: connected(cluster, first) == 0)
+    cluster.wait_home()
+    wait_for("web1 alone holds it", lambda: holders(cluster) == ["web1"])
+    assert cluster.page("/who.php")["web"] == "web1"
 
 
 @pytest.mark.skipif("SOAK" not in os.environ, reason="half a minute: ./build.sh test soak")

@@ -21,18 +21,20 @@ DISORDER = re.compile(r"supervisor: \S+: (stopped: .*|.*killed.*|.*not ready in.
 @pytest.fixture(scope="module")
 def powered_off(cluster):
     """Everything off; what the services and sites were before."""
-    cluster.wait_ready()
+    cluster.wait_home()
     before = {
         "services": {node: [s["name"] for s in cluster.status(node)["services"] if s["state"] == "ready" and s["starts"]] for node in NODES},
         "visits": {share: cluster.page(host=share)["visits"] for share in SHARES},
+        "said": {node: len(cluster.console(node)) for node in NODES},
     }
     before["down"] = cluster.demo("down")
     return before
 
 
-def ends(cluster, node):
-    """The console from the moment on when it was told to power off."""
-    return cluster.console(node).rpartition("supervisor: stopping all services")[2]
+def ends(cluster, powered_off, node):
+    """The console from the moment on when the first machine was told to power off: a data machine may lose its lease with the voters, before it is
+    told itself."""
+    return cluster.console(node)[powered_off["said"][node]:]
 
 
 def spoken(end):
@@ -47,7 +49,7 @@ def test_roles_go_off_one_after_the_other(powered_off):
 
 @pytest.mark.parametrize("node", NODES)
 def test_every_service_is_stopped_then_the_power(cluster, powered_off, node):
-    end = ends(cluster, node)
+    end = ends(cluster, powered_off, node)
     said = spoken(end)
     for name in powered_off["services"][node]:
         assert f"supervisor: {name}: stopped\n" in said, f"{name}:\n{end}"
@@ -57,8 +59,7 @@ def test_every_service_is_stopped_then_the_power(cluster, powered_off, node):
 
 @pytest.mark.parametrize("node", NODES)
 def test_what_serves_stops_before_what_it_stands_on(cluster, powered_off, node):
-    assert powered_off
-    end = spoken(ends(cluster, node))
+    end = spoken(ends(cluster, powered_off, node))
     lease = {"data1": "nfs-a", "data2": "nfs-b"}.get(node)
     for line in ORDER[node.rstrip("12")]:
         places = [end.index(f"supervisor: {name.format(lease=lease)}: stopped") for name in line]
