@@ -38,6 +38,7 @@ PORTS = {"a.example": 9001, "b.example": 9002}  # of their PHP workers
 USERS = {"a.example": 1001, "b.example": 1002}
 HOME = {"data1": "serve@nfs-a", "data2": "serve@nfs-b", "web1": "address@web"}  # who shows which address
 DEADLINE_S = 120
+BOOT_S = 300  # all that a machine runs is translated first
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
 UP_S = 2400  # to bake the images too. The demo has a deadline of its own for the machines, at which it tells what they wait for
@@ -278,7 +279,7 @@ class Cluster:
                 return dict(word.split(":", 1) for word in line.split()[1:] if ":" in word)
         return {}
 
-    def wait_ready(self, nodes=None, deadline_s=DEADLINE_S):
+    def wait_ready(self, nodes=None, deadline_s=BOOT_S):
         """Until every service of these nodes is ready."""
         for node in nodes or NODES:
             wait_for(f"{node} ready", lambda node=node: self.is_ready(node), deadline_s)
@@ -294,7 +295,7 @@ class Cluster:
         """Whether every service address is where it prefers to be, and is served there."""
         return all(self.service(node, name)["state"] == "ready" for node, name in HOME.items())
 
-    def wait_home(self, deadline_s=DEADLINE_S):
+    def wait_home(self, deadline_s=BOOT_S):
         """Until every node is ready, and every service address at home."""
         self.wait_ready(deadline_s=deadline_s)
         wait_for("all addresses at home", self.is_home, deadline_s)

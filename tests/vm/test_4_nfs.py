@@ -86,7 +86,8 @@ def test_a_lock_is_kept_when_the_server_is_killed(cluster, measured):
 def test_locks_are_kept_when_the_address_moves_and_moves_back(cluster, measured):
     for node in (OTHER, SERVER):
         def pages_say_so(node=node):
-            wait_for(f"pages say that {node} serves", lambda: cluster.page()["data"] == node)
+            """Or, after a slow move, at first that the site is back in a moment."""
+            wait_for(f"pages say that {node} serves", lambda: f'"data":"{node}"' in cluster.get("/?json")[1])
         answers = keep_through(cluster, lambda node=node: move(cluster, node, pages_say_so))
         assert_kept(*answers)
         measured(f"{LEASE} moved to {node}: longest, s", gaps(answers[0], answers[2]))
