@@ -29,7 +29,7 @@ ADDRESS6 = "fd00:10:77::100"  # of the web address, as it is at home on this net
 WEB_ADDRESS = f"{NETWORK}.100"
 HOST_ADDRESS = f"{NETWORK}.254/24"
 FAILBACK = os.environ.get("DEMO_FAILBACK", "5s")  # back home soon: people play with this
-HOLD = os.environ.get("DEMO_HOLD")
+HOLD = os.environ.get("DEMO_HOLD")  # how long a service may be away before its address moves
 PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf

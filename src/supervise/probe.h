@@ -2,7 +2,8 @@
  * Asks a service from outside whether it is ready, and whether it is well: `ready = tcp …`, `unix
  * …` and `command …`; `check = …`; the watchdog of sd_notify(3). What follows from the answers is
  * decided by src/service/life.h and src/service/health.h; the asking itself is done by a child
- * (helper.h), one at a time for each service.
+ * (helper.h), one at a time for each service. When a deadline comes, it looks whether the service is
+ * to blame, and says what was awaited.
  *
  * The child runs as the service's user. The worker `check` of this program gets no capability and a
  * filter of its own; a command has the service's whole sandbox, but in mounts of its own.
