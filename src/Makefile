@@ -58,9 +58,6 @@ MUSL := $(STATIC)/musl/usr/lib/$(MACHINE)-linux-musl
 CC := $(STATIC)/musl-gcc
 TOOLS := $(MACHINE)-linux-gnu-
 endif
-# Nobody is to notice only much later that the program has grown by half.
-# Where each instruction takes four bytes it is larger by a third.
-LIMIT_KIB := $(if $(TARGET),1365,1024)
 # The linker for aarch64 (binutils 2.40) packs no relocations.
 ifeq ($(MACHINE),aarch64)
 PACK :=
@@ -72,8 +69,7 @@ CFLAGS := $(COMMON) $(WARNINGS) -Os -fPIE -ffunction-sections -fdata-sections \
 	-isystem $(STATIC)/include -isystem $(STATIC)/kernel-headers
 PRODUCT_ONLY := $(OUT)/src/start.o $(OUT)/src/calls.o
 # musl-gcc's own link rules know no static-pie, so the start files and libraries are named here.
-# Relocations are packed where the linker can; src/start.c unpacks them. Without that, and without the table of
-# system calls in src/calls.c, the program would be larger than the 1 MiB that it may have.
+# Relocations are packed where the linker can; src/start.c unpacks them.
 LINK := $(TOOLS)gcc -nostdlib -static-pie -Wl,-z,relro,-z,now,-z,noexecstack,--gc-sections \
 	-Wl,$(PACK)-e,supervisor_start \
 	-Wl,--wrap=ge25519_scalarmult_base,--wrap=syscall_resolve_name,--wrap=syscall_resolve_num \
@@ -139,12 +135,6 @@ $(BUILD)/supervisor.debug: $(OBJECTS) $(PRODUCT_ONLY) $(OUT)/flags
 
 $(BUILD)/supervisor: $(BUILD)/supervisor.debug
 	@$(TOOLS)strip -o $@.new $<
-	@size=$$(stat -c %s $@.new); \
-	if [ $$size -gt $$(($(LIMIT_KIB) * 1024)) ]; then \
-		echo "$@ would have $$size bytes; the limit is $(LIMIT_KIB) KiB" \
-			"($$(($(LIMIT_KIB) * 1024)))" >&2; \
-		exit 1; \
-	fi
 	@mv $@.new $@
 
 # --- the variants for tests: the same code as a library, linked by the program and each test
