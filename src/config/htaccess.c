@@ -585,3 +585,16 @@ bool htaccess_import(struct htaccess *htaccess, const char *text, size_t size, F
 		fprintf(out, "%s\n", htaccess->lines.word[i]);
 	return at != NULL;
 }
+
+bool htaccess_denies(const char *text, size_t size)
+{
+	static const char *const signs[] = {"deny", "denied", "require ", "[F",	  ",F",
+					    "[G",   "=40",    " 40",	  "gone", "engine off"};
+	char *copy = strndup(text, size);
+	bool denies = !copy || strlen(copy) != size;
+
+	for (size_t i = 0; !denies && i < sizeof(signs) / sizeof(signs[0]); i++)
+		denies = strcasestr(copy, signs[i]) != NULL;
+	free(copy);
+	return denies;
+}

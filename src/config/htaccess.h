@@ -29,5 +29,7 @@ struct htaccess {
 bool htaccess_is(const char *path);
 /* Writes the lines to `out`. False: it is no text, which has been reported. */
 bool htaccess_import(struct htaccess *htaccess, const char *text, size_t size, FILE *out);
+/* Whether the file denies or guards anything. What cannot be read as text is taken to. */
+bool htaccess_denies(const char *text, size_t size);
 
 #endif
