@@ -55,7 +55,7 @@ int members_read(int fd, const struct cluster *cluster, bool dead[CLUSTER_NODES_
 			continue;
 		if (got < 0 && errno == EAGAIN)
 			return 0;
-		if (got != (ssize_t)sizeof(record) || record.magic != CONTROL_MAGIC ||
+		if (got != (ssize_t)CONTROL_RECORD_BYTES || record.magic != CONTROL_MAGIC ||
 		    record.type == CONTROL_END)
 			return -1;
 		if (record.type == CONTROL_EVENT_RECORD)

@@ -103,10 +103,12 @@ int client_receive(int fd, struct control_record *record)
 	ssize_t n;
 
 	do
-		n = recv(fd, record, sizeof(*record), 0);
+		n = recv(fd, record, CONTROL_RECORD_BYTES + ALARM_BYTES - 1, 0);
 	while (n < 0 && errno == EINTR);
-	if (n == (ssize_t)sizeof(*record) && record->magic == CONTROL_MAGIC)
+	if (n >= (ssize_t)CONTROL_RECORD_BYTES && record->magic == CONTROL_MAGIC) {
+		record->alarm[(size_t)n - CONTROL_RECORD_BYTES] = '\0';
 		return 0;
+	}
 	if (n >= 0)
 		errno = 0;
 	return -1;
@@ -190,7 +192,7 @@ int client_learn(const struct client_options *options, struct control_request *r
 		return -1;
 	if (ask(fd, request) < 0)
 		say_why(errno, false);
-	else if (recv(fd, &record, sizeof(record), MSG_PEEK) != (ssize_t)sizeof(record))
+	else if (recv(fd, &record, sizeof(record), MSG_PEEK) != (ssize_t)CONTROL_RECORD_BYTES)
 		return fd;
 	else
 		log_warnx("%s", record.end.text);

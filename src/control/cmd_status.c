@@ -13,12 +13,12 @@ struct printer {
 	bool json, first;
 	bool services;		   /* the list was opened */
 	const struct names *names; /* NULL: all */
-	struct control_service *row;
+	struct control_record *row;
 	size_t rows;
 	int width; /* of the longest name */
 };
 
-static void print_node(const struct control_node *node)
+static void print_node(const struct control_node *node, const char *alarm)
 {
 	char up[16], boot[16];
 
@@ -28,13 +28,13 @@ static void print_node(const struct control_node *node)
 	if (node->boot_ms)
 		printf(", ready after %s", client_duration(node->boot_ms, boot, sizeof(boot)));
 	printf("  %u of %u services ready\n", node->services_ready, node->services);
-	if (node->alarm[0])
-		printf("ALARM: %s\n", node->alarm);
+	if (alarm[0])
+		printf("ALARM: %s\n", alarm);
 	if (node->lock_down[0])
 		printf("lock-down: %s\n", node->lock_down);
 }
 
-static void print_service(const struct control_service *s, int width)
+static void print_service(const struct control_service *s, const char *alarm, int width)
 {
 	char since[16], pid[16] = "-";
 
@@ -44,21 +44,23 @@ static void print_service(const struct control_service *s, int width)
 	       s->state, client_colour_end(), pid,
 	       client_duration(s->since_ms, since, sizeof(since)), s->starts, s->why[0] ? "  " : "",
 	       s->why);
+	if (alarm[0])
+		printf("%-*s ALARM: %s\n", width, "", alarm);
 	if (s->denied)
 		printf("%-*s denied system calls: %llu; %s\n", width, "",
 		       (unsigned long long)s->denied, s->denied_last);
 }
 
 /* The longest name says how wide the first column is, so all come first. */
-static void keep_row(struct printer *p, const struct control_service *s)
+static void keep_row(struct printer *p, const struct control_record *record)
 {
-	const int width = (int)strlen(s->name);
+	const int width = (int)strlen(record->service.name);
 
 	if ((p->rows & (p->rows - 1)) == 0)
 		p->row = realloc(p->row, (p->rows ? 2 * p->rows : 1) * sizeof(*p->row));
 	if (!p->row)
 		fatal("status");
-	p->row[p->rows++] = *s;
+	p->row[p->rows++] = *record;
 	p->width = width > p->width ? width : p->width;
 }
 
@@ -67,10 +69,10 @@ static void print_rows(const struct printer *p)
 	printf("\n%-*s %-10s %7s %8s %6s\n", p->width, "SERVICE", "STATE", "PID", "SINCE",
 	       "STARTS");
 	for (size_t i = 0; i < p->rows; i++)
-		print_service(&p->row[i], p->width);
+		print_service(&p->row[i].service, p->row[i].alarm, p->width);
 }
 
-static void json_node(struct printer *p, const struct control_node *node)
+static void json_node(struct printer *p, const struct control_node *node, const char *alarm)
 {
 	json_open(&p->first, NULL, '{');
 	json_string(&p->first, "node", node->name);
@@ -81,12 +83,12 @@ static void json_node(struct printer *p, const struct control_node *node)
 	json_number(&p->first, "boot_ms", (int64_t)node->boot_ms);
 	json_number(&p->first, "services_ready", node->services_ready);
 	json_number(&p->first, "services_failed", node->services_failed);
-	json_string(&p->first, "alarm", node->alarm);
+	json_string(&p->first, "alarm", alarm);
 	json_string(&p->first, "lock_down", node->lock_down);
 	json_open(&p->first, "services", '[');
 }
 
-static void json_service(struct printer *p, const struct control_service *s)
+static void json_service(struct printer *p, const struct control_service *s, const char *alarm)
 {
 	static const char *const health[CONTROL_HEALTHS] = {
 		[CONTROL_UNWATCHED] = "unwatched",
@@ -109,6 +111,7 @@ static void json_service(struct printer *p, const struct control_service *s)
 	json_string(&p->first, "denied_last", s->denied_last);
 	json_number(&p->first, "check_failures", s->check_failures);
 	json_string(&p->first, "check", s->check);
+	json_string(&p->first, "alarm", alarm);
 	json_close(&p->first, '}');
 }
 
@@ -130,16 +133,18 @@ static void each(void *owner, const struct control_record *record)
 	struct printer *p = owner;
 
 	if (record->type == CONTROL_NODE_RECORD) {
+		/* A supervising process of an earlier release sends only the short one. */
+		const char *alarm = record->alarm[0] ? record->alarm : record->node.alarm;
 		if (p->json)
-			json_node(p, &record->node);
+			json_node(p, &record->node, alarm);
 		else
-			print_node(&record->node);
+			print_node(&record->node, alarm);
 		p->services = true;
 	} else if (record->type == CONTROL_SERVICE_RECORD && is_asked(p, record->service.name)) {
 		if (p->json)
-			json_service(p, &record->service);
+			json_service(p, &record->service, record->alarm);
 		else
-			keep_row(p, &record->service);
+			keep_row(p, record);
 	}
 }
 

@@ -14,20 +14,21 @@ static void each(void *owner, const struct control_record *record)
 {
 	struct printer *p = owner;
 	const struct control_line *line = &record->line;
+	const char *text = record->alarm[0] ? record->alarm : line->text;
 	bool service = strcmp(line->about, "service") == 0;
 
 	if (record->type != CONTROL_LINE_RECORD)
 		return;
 	if (!p->json) {
 		printf("%*s%s%s%s%s%s\n", (int)(2 * line->depth), "", service ? "" : line->about,
-		       service || !line->name[0] ? "" : " ", line->name, ": ", line->text);
+		       service || !line->name[0] ? "" : " ", line->name, ": ", text);
 		return;
 	}
 	json_open(&p->first, NULL, '{');
 	json_number(&p->first, "depth", line->depth);
 	json_string(&p->first, "about", line->about);
 	json_string(&p->first, "name", line->name);
-	json_string(&p->first, "text", line->text);
+	json_string(&p->first, "text", text);
 	json_close(&p->first, '}');
 }
 

@@ -15,6 +15,7 @@
 #include "src/config/cluster.h"
 #include "src/config/report.h"
 #include "src/config/service.h"
+#include "src/service/notify_message.h"
 
 #define CONTROL_MAGIC	    0x63746c61u /* "ctla": changes with the layout below */
 #define CONTROL_TEXT_BYTES  280
@@ -84,7 +85,7 @@ struct control_node {
 	uint16_t services, services_ready, services_failed;
 	uint64_t up_ms;	     /* since the supervising process began */
 	uint64_t boot_ms;    /* from then until all was ready for the first time; 0: not yet */
-	char alarm[160];     /* "", or what is wrong about who speaks as whom in the cluster */
+	char alarm[160];     /* "", or the first alarm of a service or a member, cut to fit */
 	char lock_down[160]; /* "", or why it has not come to that */
 };
 
@@ -204,7 +205,12 @@ struct control_record {
 		struct control_line line;
 		struct control_end end;
 	};
+	/* The alarm of a NODE, SERVICE or LINE record, whole. Sent only as far as it is used. */
+	char alarm[ALARM_BYTES];
 };
+
+/* Of a record without an alarm. */
+#define CONTROL_RECORD_BYTES offsetof(struct control_record, alarm)
 
 /* A request as received: right size, magic, verb, NUL-terminated name, known flags and way of
  * shutting down. */

@@ -173,6 +173,7 @@ void cluster_fill_why(struct control_record *record, size_t number)
 	snprintf(record->line.about, sizeof(record->line.about), "%s", line->about);
 	snprintf(record->line.name, sizeof(record->line.name), "%s", line->name);
 	snprintf(record->line.text, sizeof(record->line.text), "%s", line->text);
+	snprintf(record->alarm, sizeof(record->alarm), "%s", line->alarm ? line->alarm : "");
 }
 
 /* ---- what is begun ---- */

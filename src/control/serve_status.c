@@ -49,6 +49,7 @@ void status_service(const struct supervisor *sv, size_t index, struct control_re
 	supervise_why(sv, (uint16_t)index, out->why, sizeof(out->why));
 	if (!out->why[0] && s->life.state == LIFE_READY)
 		known_program_lacks(instance->def, out->why, sizeof(out->why));
+	snprintf(record->alarm, sizeof(record->alarm), "%s", instance->alarm);
 	out->denied = denials_count(instance);
 	snprintf(out->denied_last, sizeof(out->denied_last), "%s", instance->denied);
 	fill_health(out, &instance->probe);
@@ -73,8 +74,10 @@ void status_node(const struct supervisor *sv, uint64_t boot_ms, struct control_r
 	out->boot_ms = boot_ms;
 	const struct instance *alarmed = supervise_alarm(sv);
 	if (alarmed)
-		snprintf(out->alarm, sizeof(out->alarm), "%s", alarmed->alarm);
+		snprintf(record->alarm, sizeof(record->alarm), "%s", alarmed->alarm);
 	else
-		members_alarm(out->alarm, sizeof(out->alarm));
+		members_alarm(record->alarm, sizeof(record->alarm));
+	snprintf(out->alarm, sizeof(out->alarm), "%.*s", (int)sizeof(out->alarm) - 1,
+		 record->alarm);
 	lock_down_missing(sv, out->lock_down, sizeof(out->lock_down));
 }

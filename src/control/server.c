@@ -90,8 +90,8 @@ static bool reply(struct client *client, enum control_type type, struct control_
 {
 	record->magic = CONTROL_MAGIC;
 	record->type = (uint16_t)type;
-	return send(client->watch.fd, record, sizeof(*record), MSG_NOSIGNAL | MSG_DONTWAIT) ==
-	       (ssize_t)sizeof(*record);
+	const size_t bytes = CONTROL_RECORD_BYTES + strlen(record->alarm);
+	return send(client->watch.fd, record, bytes, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)bytes;
 }
 
 /* The one record of most answers: it fits into the empty buffer of a socket that nothing was sent

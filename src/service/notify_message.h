@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #define NOTIFY_MESSAGE_BYTES 4096
+#define ALARM_BYTES	     4064 /* with its NUL: what a message holds beside DEGRADED=1 */
 
 /* Part of the datagram; at NULL: not said. Any bytes but newlines. */
 struct notify_text {

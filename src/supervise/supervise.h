@@ -24,6 +24,7 @@
 #include "src/process/pid_file.h"
 #include "src/process/seccomp.h"
 #include "src/service/graph.h"
+#include "src/service/notify_message.h"
 #include "src/supervise/prefork.h"
 #include "src/supervise/probe.h"
 #include "src/supervise/reload_command.h"
@@ -110,7 +111,7 @@ struct instance {
 	struct reload_command reload_command;
 	struct probe probe;	   /* who asks whether it is ready, and well */
 	char status[STATUS_BYTES]; /* what it says of itself: STATUS= of sd_notify */
-	char alarm[STATUS_BYTES];  /* … what a person must see to: ALARM= */
+	char alarm[ALARM_BYTES];   /* … what a person must see to: ALARM= */
 	bool degraded;		   /* … and is better elsewhere meanwhile: DEGRADED=1 */
 	char reason[REASON_BYTES]; /* how its last command ended, "" if well */
 	/* What its system call filter killed for (denials.h). */

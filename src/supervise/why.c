@@ -17,6 +17,7 @@ add(struct why *why, uint32_t depth, const char *about, const char *name, const 
 	struct why_line *line = &why->line[why->count++];
 	line->depth = depth;
 	line->about = about;
+	line->alarm = NULL;
 	snprintf(line->name, sizeof(line->name), "%s", name);
 	va_start(ap, fmt);
 	vsnprintf(line->text, sizeof(line->text), fmt, ap);
@@ -218,7 +219,7 @@ static const char *unfit(const struct supervisor *sv, const struct candidate *c,
 			 unserved ? unserved->name : "");
 		break;
 	case CANDIDATE_DEGRADED:
-		snprintf(text, bytes, "%s: %s", other, sv->instance[c->other]->alarm);
+		append(text, bytes, "%s: %s", other, sv->instance[c->other]->alarm);
 		break;
 	case CANDIDATE_CONFLICT:
 		snprintf(text, bytes, "%s conflicts with %s, which runs", name, other);
@@ -388,12 +389,19 @@ static void chain(const struct supervisor *sv, size_t index, uint32_t depth, str
 	}
 }
 
+static void alarm_line(const struct instance *instance, struct why *why)
+{
+	if (instance->alarm[0])
+		add(why, 0, "alarm", instance->def->name, "%s", "")->alarm = instance->alarm;
+}
+
 void why_service(const struct supervisor *sv, uint16_t index, struct why *why)
 {
 	const struct instance *instance = sv->instance[index];
 	uint64_t denied = denials_count(instance);
 
 	why->count = 0;
+	alarm_line(instance, why);
 	chain(sv, index, 0, why);
 	if (denied > 0)
 		add(why, 0, "denied", "", "%llu system call%s; the last that was told: %s",
@@ -447,9 +455,7 @@ void why_all(const struct supervisor *sv, struct why *why)
 
 	why->count = 0;
 	for (size_t i = 0; i < sv->count; i++)
-		if (sv->instance[i]->alarm[0])
-			add(why, 0, "alarm", sv->instance[i]->def->name, "%s",
-			    sv->instance[i]->alarm);
+		alarm_line(sv->instance[i], why);
 	if (cluster_is_draining())
 		add(why, 0, "operator", "", "this node is drained: supervisor undrain");
 	if (view->cluster && !cluster_quorum())

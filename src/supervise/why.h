@@ -9,7 +9,7 @@
 #include "src/supervise/cluster.h"
 #include "src/supervise/supervise.h"
 
-#define WHY_LINES_MAX  48
+#define WHY_LINES_MAX  (SERVICES_MAX + 48) /* an alarm of each service, and the rest */
 #define WHY_TEXT_BYTES 280
 
 struct why_line {
@@ -17,6 +17,7 @@ struct why_line {
 	const char *about; /* "service", "lease", … */
 	char name[SERVICE_NAME_BYTES];
 	char text[WHY_TEXT_BYTES];
+	const char *alarm; /* in place of text, which is too short for one; NULL: no alarm */
 };
 
 struct why {

@@ -16,6 +16,7 @@
 #include "src/base/log.h"
 #include "src/config/config.h"
 #include "src/node/disks.h"
+#include "src/service/notify_message.h"
 
 #define CONFIG_DIRECTORY "/etc/supervisor"
 #define FILE_BYTES_MAX	 (1u << 20)
@@ -274,9 +275,15 @@ void worker_extend(uint32_t ms)
 
 void worker_alarm(const char *text, bool degraded)
 {
-	char message[256];
+	static const char cut[] = " [cut]";
+	char alarm[ALARM_BYTES], message[NOTIFY_MESSAGE_BYTES];
 
-	snprintf(message, sizeof(message), "DEGRADED=%d\nALARM=%s", degraded, text);
+	if ((size_t)snprintf(alarm, sizeof(alarm), "%s", text) >= sizeof(alarm))
+		memcpy(alarm + sizeof(alarm) - sizeof(cut), cut, sizeof(cut));
+	/* The text may quote a site or a remote server: a new line would be a new statement. */
+	for (char *at = alarm; (at = strchr(at, '\n'));)
+		*at = ' ';
+	snprintf(message, sizeof(message), "DEGRADED=%d\nALARM=%s", degraded, alarm);
 	notify(message);
 }
 

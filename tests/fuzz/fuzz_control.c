@@ -83,7 +83,7 @@ static void set_up(void)
 
 static void check_record(const struct control_record *record, ssize_t bytes)
 {
-	if (bytes != (ssize_t)sizeof(*record) || record->magic != CONTROL_MAGIC ||
+	if (bytes != (ssize_t)CONTROL_RECORD_BYTES || record->magic != CONTROL_MAGIC ||
 	    record->type < CONTROL_NODE_RECORD || record->type > CONTROL_LINE_RECORD)
 		abort();
 	if (record->type == CONTROL_SERVICE_RECORD &&
