@@ -43,20 +43,25 @@ int store_open(struct store_stream *stream, int directory_fd, const char *name)
 	return 0;
 }
 
+/* Goes on in the file that has the stream's name now; if that cannot be opened, in the old one. */
+static void reopen(struct store_stream *stream, int directory_fd)
+{
+	const int old_fd = stream->file_fd;
+
+	if (store_open(stream, directory_fd, stream->name) < 0)
+		stream->file_fd = old_fd;
+	else if (old_fd >= 0)
+		close(old_fd);
+}
+
 static void rotate(struct store_stream *stream, int directory_fd)
 {
 	char now[SERVICE_NAME_BYTES + 8], before[SERVICE_NAME_BYTES + 8];
-	struct store_stream fresh = {.file_fd = -1};
 
 	file_name(now, sizeof(now), stream->name, "");
 	file_name(before, sizeof(before), stream->name, ".1");
-	if (renameat(directory_fd, now, directory_fd, before) < 0)
-		return;
-	if (store_open(&fresh, directory_fd, stream->name) < 0)
-		return; /* goes on in the old file */
-	close(stream->file_fd);
-	stream->file_fd = fresh.file_fd;
-	stream->file_bytes = 0;
+	if (renameat(directory_fd, now, directory_fd, before) == 0)
+		reopen(stream, directory_fd);
 }
 
 /* Days since 1970-01-01 to a date: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms",
@@ -145,13 +150,16 @@ static bool is_harmless(unsigned char before, unsigned char c)
 
 void store_end(struct store_stream *stream, int directory_fd, const struct timespec *now)
 {
-	if (stream->held > 0)
-		write_line(stream, directory_fd, now);
+	if (stream->held == 0)
+		return;
+	reopen(stream, directory_fd);
+	write_line(stream, directory_fd, now);
 }
 
 void store_take(struct store_stream *stream, int directory_fd, const char *data, size_t bytes,
 		const struct timespec *now)
 {
+	reopen(stream, directory_fd); /* somebody may have moved, removed or emptied the file */
 	for (size_t i = 0; i < bytes; i++, stream->taken++) {
 		if (data[i] == '\n') {
 			/* Some end their lines as terminals want it: sshd. */

@@ -1,7 +1,8 @@
 /*
  * What the log process keeps of each stream: files NAME.log and NAME.log.1 in one directory, whole
  * lines, each stamped "2026-01-31T12:34:56.789Z ". A file that has grown over STORE_FILE_BYTES
- * becomes NAME.log.1: at most twice that is kept a service.
+ * becomes NAME.log.1: at most twice that is kept a service. A file that was moved or removed
+ * is made again for the next output.
  */
 #ifndef SUPERVISOR_LOG_STORE_H
 #define SUPERVISOR_LOG_STORE_H

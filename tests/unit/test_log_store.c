@@ -133,6 +133,21 @@ static void the_last_line_needs_no_end(void **state)
 	assert_string_equal(kept("web.log"), "2026-01-31T12:34:56.789Z farewell\n");
 }
 
+/* logrotate moves the file away, and an operator who needs room removes it. */
+static void a_file_that_was_moved_or_removed_is_made_again(void **state)
+{
+	(void)state;
+	take("first\n");
+	assert_int_equal(renameat(dir_fd, "web.log", dir_fd, "web.log.1"), 0);
+	take("second\n");
+	assert_string_equal(kept("web.log.1"), "2026-01-31T12:34:56.789Z first\n");
+	assert_string_equal(kept("web.log"), "2026-01-31T12:34:56.789Z second\n");
+	take("third");
+	assert_int_equal(unlinkat(dir_fd, "web.log", 0), 0);
+	store_end(&stream, dir_fd, &when);
+	assert_string_equal(kept("web.log"), "2026-01-31T12:34:56.789Z third\n");
+}
+
 /* As when the disk was full: what comes meanwhile is lost, what comes later is not. */
 static void a_file_that_could_not_be_opened_is_tried_again(void **state)
 {
@@ -225,6 +240,8 @@ int main(void)
 						close_store),
 		cmocka_unit_test_setup_teardown(nor_do_those_of_eight_bits, open_store,
 						close_store),
+		cmocka_unit_test_setup_teardown(a_file_that_was_moved_or_removed_is_made_again,
+						open_store, close_store),
 		cmocka_unit_test_setup_teardown(the_last_line_needs_no_end, open_store,
 						close_store),
 		cmocka_unit_test_setup_teardown(a_file_that_could_not_be_opened_is_tried_again,
