@@ -273,7 +273,7 @@ struct service_def {
 	enum control_right control;
 
 	/* What it runs as and may do; applied by src/process/sandbox.c between fork and exec. */
-	bool has_user;
+	bool has_user, has_groups; /* the file has these keys */
 	uid_t uid;
 	gid_t gid;
 	gid_t groups[SERVICE_GROUPS_MAX];

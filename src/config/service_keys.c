@@ -189,7 +189,7 @@ static bool set_user(struct service_reader *reader, const struct place *place,
 	if (!account_variables(reader->loader->arena, &reader->loader->accounts, def->uid,
 			       &def->account))
 		return out_of_memory(place);
-	if (!reader->has_groups)
+	if (!def->has_groups)
 		def->group_count = account_groups(&reader->loader->accounts, def->uid, def->groups,
 						  SERVICE_GROUPS_MAX);
 	/* Its files may say something else at the next load. */
@@ -207,7 +207,7 @@ static bool set_groups(struct service_reader *reader, const struct place *place,
 	(void)field;
 	struct service_def *def = &reader->draft->def;
 	const size_t most = 16;
-	reader->has_groups = true;
+	def->has_groups = true;
 	def->group_count = 0;
 	if (words->count > most)
 		return place_wrong(place, "found %zu groups, expected at most %zu", words->count,

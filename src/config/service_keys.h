@@ -18,7 +18,7 @@ struct service_reader {
 	struct service_draft *draft;
 	int line[TABLE_KEYS_MAX]; /* of each key's (last) line, 0: not given */
 	int good[TABLE_KEYS_MAX]; /* likewise, of those with a value that makes sense */
-	bool has_group, has_groups;
+	bool has_group;
 	/* A value suits this machine and the number of its sites: one of this line, `instances` */
 	bool suited, size_suited;
 	crypto_generichash_state digest, live;

@@ -72,10 +72,37 @@ void sandbox_release(struct sandbox_plan *plan)
 	plan->capabilities = NULL;
 }
 
+/* Whether the process is in no supplementary group but the service's. */
+static bool has_no_other_group(const struct service_def *service)
+{
+	gid_t held[SERVICE_GROUPS_MAX + 1];
+	const int count = getgroups(SERVICE_GROUPS_MAX + 1, held);
+
+	for (int i = 0; i < count; i++) {
+		bool named = held[i] == service->gid;
+		for (size_t k = 0; k < service->group_count; k++)
+			named |= service->groups[k] == held[i];
+		if (!named)
+			return false;
+	}
+	return count >= 0;
+}
+
+/* An ordinary user may not call setgroups(2), not even to change nothing. That user's own services
+ * keep the supervisor's groups, unless their key `groups` allows fewer. */
+static bool may_keep_groups(const struct service_def *service)
+{
+	return service->uid != 0 && service->uid == geteuid() &&
+	       (!service->has_groups || has_no_other_group(service));
+}
+
 /* Raw calls: the C libraries' own reach for all threads of the process and take locks to do so. */
 static int drop_groups(const struct service_def *service)
 {
-	if (syscall(SYS_setgroups, service->group_count, service->groups) < 0)
+	const bool may_keep = may_keep_groups(service);
+
+	if (syscall(SYS_setgroups, service->group_count, service->groups) < 0 &&
+	    !(errno == EPERM && may_keep))
 		return -1;
 	gid_t gid = service->gid;
 	return (int)syscall(SYS_setresgid, gid, gid, gid);

@@ -31,6 +31,18 @@ def test_the_shipped_log_keeps_what_services_write(wrap):
         wait_for("the last line", lambda: s.ctl("log", "job", "-n", "1").stdout.endswith("Z 20000\n"))
 
 
+def test_an_ordinary_user_with_more_groups_starts_services_as_that_user():
+    """Only root may set groups. A file that names fewer than the supervisor has must not get them all."""
+    own = SLEEPER + "user = 65534\n"
+    services = {"own": own, "same": own + "groups = 24 27\n", "fewer": own + "groups = 24\n", "other": SLEEPER + "user = 65533\n"}
+    with confined(services, " ".join(services), [*NOBODY[:-1], "--groups", "24,27"]) as s:
+        for name in ("own", "same"):
+            with open(f"/proc/{s.wait_state(name, 'ready')['pid']}/status", encoding="ascii") as file:
+                assert "Groups:\t24 27 \n" in file.read()
+        for name in ("fewer", "other"):
+            wait_for("the reason", lambda name=name: "Operation not permitted" in s.status(name)["why"])
+
+
 def test_what_is_optional_keeps_no_service_down():
     """As Debian's units of redis and postgresql have it."""
     optional = {"limit-nofile": "65535", "oom-score": "-900", "nice": "-5", "private-tmp": "yes", "private-network": "yes",
