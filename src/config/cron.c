@@ -8,18 +8,22 @@
 
 #define FIELDS 5
 
-static const char *const month_names[] = {"jan", "feb", "mar", "apr", "may", "jun", "jul",
-					  "aug", "sep", "oct", "nov", "dec", NULL};
-static const char *const day_names[] = {"sun", "mon", "tue", "wed", "thu", "fri", "sat", NULL};
+static const char *const month_names[] = {"january",  "february", "march",  "april",	 "may",
+					  "june",     "july",	  "august", "september", "october",
+					  "november", "december", NULL};
+static const char *const day_names[] = {"sunday",   "monday", "tuesday",  "wednesday",
+					"thursday", "friday", "saturday", NULL};
 
 static const struct field {
 	const char *what;
 	long least, most;
-	const char *const *names; /* the first one is `least` */
+	long period; /* so many different values */
+	const char *const
+		*names; /* the first one is `least`; whole, or their first three letters */
 } fields[FIELDS] = {
-	{"a minute", 0, 59, NULL},	     {"an hour", 0, 23, NULL},
-	{"a day of the month", 1, 31, NULL}, {"a month", 1, 12, month_names},
-	{"a weekday", 0, 7, day_names}, /* both ends are Sunday */
+	{"a minute", 0, 59, 60, NULL},		 {"an hour", 0, 23, 24, NULL},
+	{"a day of the month", 1, 31, 31, NULL}, {"a month", 1, 12, 12, month_names},
+	{"a weekday", 0, 7, 7, day_names}, /* both ends are Sunday */
 };
 
 static const struct {
@@ -38,7 +42,8 @@ static bool take_value(const struct field *field, const char **at, long *out)
 	for (int i = 0; field->names && field->names[i]; i++) {
 		if (strncasecmp(*at, field->names[i], 3) != 0)
 			continue;
-		*at += 3;
+		const size_t whole = strlen(field->names[i]);
+		*at += strncasecmp(*at, field->names[i], whole) == 0 ? whole : 3;
 		*out = field->least + i;
 		return true;
 	}
@@ -61,8 +66,10 @@ static bool take_part(const struct field *field, const char **at, uint64_t *bits
 			return false;
 		if (**at == '-') {
 			++*at;
-			if (!take_value(field, at, &last) || last < first)
+			if (!take_value(field, at, &last) || (last < first && !field->names))
 				return false;
+			if (last < first) /* sat-sun, nov-feb */
+				last += field->period;
 		} else if (**at != '/') {
 			last = first;
 		}
@@ -70,12 +77,12 @@ static bool take_part(const struct field *field, const char **at, uint64_t *bits
 	if (**at == '/') {
 		char *end;
 		step = strtol(++*at, &end, 10);
-		if (end == *at || step < 1 || step > field->most)
+		if (end == *at || step < 1 || step > field->period)
 			return false;
 		*at = end;
 	}
 	for (long value = first; value <= last; value += step)
-		*bits |= 1ull << value;
+		*bits |= 1ull << (field->least + (value - field->least) % field->period);
 	return true;
 }
 
@@ -106,7 +113,7 @@ static bool take_fields(const struct place *place, char *const word[FIELDS], str
 	out->hours = (uint32_t)bits[1];
 	out->days = (uint32_t)bits[2];
 	out->months = (uint32_t)bits[3];
-	out->weekdays = (uint32_t)((bits[4] | bits[4] >> 7) & 0x7f);
+	out->weekdays = (uint32_t)bits[4];
 	out->either = word[2][0] != '*' && word[4][0] != '*';
 	return true;
 }
@@ -128,7 +135,7 @@ static bool take_when(struct arena *arena, const struct place *place, struct wor
 		return take_fields(place, words->word - FIELDS, out);
 	}
 	for (size_t i = 0; i < sizeof(shorthands) / sizeof(shorthands[0]); i++) {
-		if (strcmp(words->word[0], shorthands[i].name) != 0)
+		if (strcasecmp(words->word[0], shorthands[i].name) != 0)
 			continue;
 		words->word++;
 		words->count--;
