@@ -2,18 +2,14 @@
 #include <string.h>
 
 #include "src/config/cluster.h"
+#include "src/config/host.h"
 
 #define PORT_FIRST 20000 /* below those that the kernel gives to outgoing connections */
 #define PORTS	   10000
 
-/* FNV-1a, 32 bits. */
 uint16_t cluster_share_port(const char *name)
 {
-	uint32_t hash = 2166136261u;
-
-	for (; *name; name++)
-		hash = (hash ^ (uint8_t)*name) * 16777619u;
-	return (uint16_t)(PORT_FIRST + hash % PORTS);
+	return (uint16_t)(PORT_FIRST + host_hash(name) % PORTS);
 }
 
 bool cluster_has_key(const struct cluster_node *entry, const uint8_t key[KEY_BYTES])

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/config/host.h"
 #include "src/config/values.h"
 
 #define WORDS_MAX 2048 /* of all lines of a key */
@@ -51,7 +52,7 @@ static bool add_words(struct parser *parser, const struct key *key, const struct
 {
 	struct words words;
 
-	if (key->none && strcmp(value, key->none) == 0)
+	if (key_is_none(key, value))
 		return true;
 	if (!words_split(parser->arena, place, value, &words) ||
 	    !key_words_good(key, place, &words))
@@ -63,10 +64,16 @@ static bool add_words(struct parser *parser, const struct key *key, const struct
 }
 
 static bool set_value(struct parser *parser, const struct key *key, const struct place *place,
-		      const char *value)
+		      const struct line *line)
 {
 	void *field = (char *)present(parser) + key->at;
+	const bool list = (key->each || key->flags & COMMAS) && !line->was_quoted;
+	const char *value = list ? list_without_commas(parser->arena, line->value) : line->value;
 
+	if (!value)
+		return place_wrong(place, "out of memory");
+	if (!value[strspn(value, " \t")])
+		return place_expected(place, line->value, "a value");
 	return key->set	   ? key->set(parser, place, value)
 	       : key->each ? add_words(parser, key, place, value, field)
 			   : key_set(key, place, value, field);
@@ -93,21 +100,35 @@ static void note(struct parser *parser, uint8_t parts, const char *key, const ch
 			parser->cluster->part[part][i] += digest[i];
 }
 
+/* A site's section is called by its main host name. */
+static bool name_site(struct parser *parser, const struct place *place, const char *text,
+		      char name[NAME_BYTES])
+{
+	char host[HOST_BYTES];
+
+	if (!site_name(text, name))
+		return value_host(place, text, host);
+	if (host_normalize(text, host))
+		text = host;
+	if (strlen(text) > SITE_HOST_MAX)
+		return place_expected(place, text,
+				      "at most %d characters, which a certificate's subject holds; "
+				      "longer host names belong into the key \"names\"",
+				      SITE_HOST_MAX);
+	parser->site_host = arena_strndup(parser->arena, text, strlen(text));
+	return parser->site_host || place_wrong(place, "out of memory");
+}
+
 static bool add_entry(struct parser *parser, const struct place *place, const char *name)
 {
 	size_t *count = entries(parser);
 	char checked[NAME_BYTES];
 
-	if (parser->section == SECTION_SHARE && strlen(name) >= sizeof(checked))
-		return place_wrong(
-			place,
-			"found \"%s\", expected a name of at most %zu letters; the site's "
-			"longer host names belong into its key \"names\"",
-			name, sizeof(checked) - 1);
-	if (!value_name(place, name, checked))
+	if (parser->section == SECTION_SHARE ? !name_site(parser, place, name, checked)
+					     : !value_name(place, name, checked))
 		return false;
 	for (size_t i = 0; i < *count; i++)
-		if (strcmp(entry(parser, i), name) == 0)
+		if (strcmp(entry(parser, i), checked) == 0)
 			return place_wrong(place,
 					   "found \"%s\" a second time, expected names to differ",
 					   name);
@@ -157,7 +178,7 @@ void cluster_key_set(struct parser *parser, const struct line *line)
 	snprintf(where, sizeof(where), " in %s", sections[parser->section].name);
 	const struct key *key = key_find(sections[parser->section].keys, line, &place, where,
 					 parser->key_line[parser->section]);
-	if (key && set_value(parser, key, &place, line->value))
+	if (key && set_value(parser, key, &place, line))
 		note(parser, key->parts ? key->parts : sections[parser->section].parts, key->name,
 		     line->value);
 }

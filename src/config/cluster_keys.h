@@ -23,7 +23,8 @@ struct parser {
 	struct cluster *cluster;
 
 	enum section_kind section;
-	int section_line; /* 0: in no section, or in one that was refused */
+	int section_line;      /* 0: in no section, or in one that was refused */
+	const char *site_host; /* the main host name of the latest [share NAME] */
 	struct words voters, operators;
 	int entry_line[SECTIONS][CLUSTER_NODES_MAX]; /* where each node, address, share begins */
 	int key_line[SECTIONS][TABLE_KEYS_MAX]; /* of the keys of the latest section of each kind */

@@ -88,6 +88,11 @@ static void doubt_shares(struct doubts *doubts)
 				"nodes reach it through different servers. flock and fcntl "
 				"then exclude each other only among nodes of the same server, "
 				"not across all PHP nodes");
+		snprintf(what, sizeof(what), "share %s", share->name);
+		if (share->name[strlen(share->name) - 1] == '.')
+			config_report_add(doubts->warnings, what, 0,
+					  "the final dot is part of its directory and its SSH "
+					  "user. Leave it out if the site is new");
 		size_t j = 0;
 		while (j < i && cluster->share[j].user != share->user)
 			j++;

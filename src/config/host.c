@@ -1,9 +1,11 @@
 #include "src/config/host.h"
 
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "src/base/utf8.h"
+#include "src/config/values.h"
 
 #define LABEL_MAX 63
 
@@ -58,7 +60,45 @@ static void put_delta(struct output *out, uint32_t delta, uint32_t bias)
 	}
 }
 
-/* The label's characters; false if there are too many, or one that is no UTF-8. */
+/*
+ * The letters that browsers send as they are, or as the small letter `to_small` further on (UTS 46).
+ * With PAIRS capital and small letters take turns. Other characters would need Unicode's tables.
+ */
+#define PAIRS 1
+static const struct {
+	uint32_t first, last;
+	int to_small;
+} letters[] = {
+	{0x0001, 0x007f, 0}, /* ASCII, which is_host() judges */
+	{0x00c0, 0x00d6, 32},	 {0x00d8, 0x00de, 32},	  {0x00df, 0x00f6, 0},
+	{0x00f8, 0x00ff, 0},	 {0x0100, 0x012f, PAIRS}, {0x0131, 0x0131, 0},
+	{0x0134, 0x0137, PAIRS}, {0x0139, 0x013e, PAIRS}, {0x0141, 0x0148, PAIRS},
+	{0x014a, 0x0177, PAIRS}, {0x0179, 0x017e, PAIRS}, {0x01a0, 0x01a1, PAIRS},
+	{0x01af, 0x01b0, PAIRS}, {0x0218, 0x021b, PAIRS}, {0x1ea0, 0x1ef9, PAIRS}, /* Latin */
+	{0x0391, 0x03a1, 32},	 {0x03a3, 0x03a9, 32},	  {0x03ac, 0x03ce, 0},	   /* Greek */
+	{0x0400, 0x040f, 80},	 {0x0410, 0x042f, 32},	  {0x0430, 0x045f, 0},
+	{0x0490, 0x04bf, PAIRS},					       /* Cyrillic */
+	{0x05d0, 0x05ea, 0},						       /* Hebrew */
+	{0x0621, 0x063a, 0},	 {0x0641, 0x064a, 0},			       /* Arabic */
+	{0x3041, 0x3096, 0},	 {0x30a1, 0x30fa, 0},	  {0x30fc, 0x30fc, 0}, /* kana */
+	{0x4e00, 0x9fa5, 0},						       /* Han */
+	{0xac00, 0xd7a3, 0},						       /* Hangul */
+};
+
+/* 0: it is none of those. */
+static uint32_t small_letter(uint32_t point)
+{
+	for (size_t i = 0; i < sizeof(letters) / sizeof(letters[0]); i++) {
+		if (point < letters[i].first || point > letters[i].last)
+			continue;
+		if (letters[i].to_small == PAIRS)
+			return letters[i].first + ((point - letters[i].first) | 1);
+		return point + (uint32_t)letters[i].to_small;
+	}
+	return 0;
+}
+
+/* The label's characters, small; false if there are too many, or one that is no known letter. */
 static bool decode(const char *label, size_t size, uint32_t point[LABEL_MAX], size_t *count)
 {
 	*count = 0;
@@ -71,7 +111,9 @@ static bool decode(const char *label, size_t size, uint32_t point[LABEL_MAX], si
 		uint32_t value = length == 1 ? b[0] : b[0] & (0x7Fu >> length);
 		for (size_t i = 1; i < length; i++)
 			value = value << 6 | (b[i] & 0x3Fu);
-		point[(*count)++] = value;
+		point[*count] = small_letter(value);
+		if (point[(*count)++] == 0)
+			return false;
 	}
 	return true;
 }
@@ -116,8 +158,7 @@ static bool put_label(struct output *out, const char *label, size_t size)
 	return true;
 }
 
-/* The ASCII form of a name in UTF-8 (RFC 3492), letters taken as they are; false if it does not
- * fit. */
+/* The ASCII form of a name in UTF-8 (RFC 3492) without its final dot; false if there is none. */
 static bool host_to_ascii(const char *text, char out[HOST_BYTES])
 {
 	struct output output = {out, 0};
@@ -128,7 +169,7 @@ static bool host_to_ascii(const char *text, char out[HOST_BYTES])
 		if (!put_label(&output, text, size))
 			return false;
 		text += size;
-		if (!*text)
+		if (!text[0] || !text[1])
 			break;
 		put(&output, '.');
 	}
@@ -142,7 +183,7 @@ static bool is_host(const char *text)
 	size_t label = 0;
 
 	for (size_t i = 0;; i++) {
-		char c = lower(text[i]);
+		char c = text[i];
 
 		if (c == '.' || c == 0) {
 			if (label == 0 || label > LABEL_MAX || text[i - 1] == '-')
@@ -158,20 +199,48 @@ static bool is_host(const char *text)
 	}
 }
 
+bool host_normalize(const char *text, char out[HOST_BYTES])
+{
+	return host_to_ascii(text, out) && is_host(out);
+}
+
 bool value_host(const struct place *place, const char *text, char out[HOST_BYTES])
 {
-	char ascii[HOST_BYTES];
 	size_t plain = 0;
 
-	if (is_host(text)) {
-		for (size_t i = 0; i == 0 || text[i - 1]; i++)
-			out[i] = lower(text[i]);
+	if (host_normalize(text, out))
 		return true;
-	}
-	while (text[plain] > 0)
+	while (text[plain] && (unsigned char)text[plain] < 0x80)
 		plain++;
-	if (text[plain] && host_to_ascii(text, ascii) && is_host(ascii))
-		return place_expected(place, text, "its ASCII form, %s", ascii);
 	return place_expected(place, text,
-			      "a host name: at most 253 letters, digits, hyphens and dots");
+			      "a host name: at most 253 letters, digits, hyphens and dots%s",
+			      text[plain] ? "; write this one in its ASCII form, xn--…" : "");
+}
+
+/* FNV-1a, 32 bits. */
+uint32_t host_hash(const char *name)
+{
+	uint32_t hash = 2166136261u;
+
+	for (; *name; name++)
+		hash = (hash ^ (uint8_t)*name) * 16777619u;
+	return hash;
+}
+
+bool site_name(const char *text, char name[NAME_BYTES])
+{
+	char host[HOST_BYTES];
+
+	/* Such a name is never changed: a directory may have it. */
+	if (!is_name(text)) {
+		if (!host_normalize(text, host))
+			return false;
+		text = host;
+	}
+	memset(name, 0, NAME_BYTES);
+	if (strlen(text) < NAME_BYTES)
+		memcpy(name, text, strlen(text) + 1);
+	else
+		snprintf(name, NAME_BYTES, "%.22s-%08x", text, host_hash(text));
+	return true;
 }

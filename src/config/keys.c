@@ -131,9 +131,9 @@ static void print_size(char text[AMOUNT_BYTES], int64_t bytes)
 	print_amount(text, bytes, unit, name);
 }
 
-static bool is_none(const struct key *key, const char *value)
+bool key_is_none(const struct key *key, const char *value)
 {
-	return key->none && strcmp(value, key->none) == 0;
+	return key->none && (strcasecmp(value, key->none) == 0 || word_is_no(value));
 }
 
 static bool set_number(const struct key *key, const struct place *place, const char *value,
@@ -143,7 +143,8 @@ static bool set_number(const struct key *key, const struct place *place, const c
 
 	if (!key->none && !value_number(place, value, key->least, key->most, &number))
 		return false;
-	if (key->none && !is_none(key, value) && !number_in(value, key->least, key->most, &number))
+	if (key->none && !key_is_none(key, value) &&
+	    !number_in(value, key->least, key->most, &number))
 		return place_expected(place, value, "%s, or a number of %s from %lld to %lld",
 				      key->none, key->words, (long long)key->least,
 				      (long long)key->most);
@@ -185,11 +186,11 @@ static bool set_time(const struct key *key, const struct place *place, const cha
 	char least[AMOUNT_BYTES], most[AMOUNT_BYTES], step[AMOUNT_BYTES] = "";
 	uint32_t ms = 0;
 
-	if (!is_none(key, value) && !value_duration(place, value, &ms))
+	if (!key_is_none(key, value) && !value_duration(place, value, &ms))
 		return false;
-	if (key->most == 0 && ms == 0 && !is_none(key, value))
+	if (key->most == 0 && ms == 0 && !key_is_none(key, value))
 		return place_expected(place, value, "a duration such as 500ms, 5s, 2m, 1h");
-	if (is_none(key, value) || key->most == 0 ||
+	if (key_is_none(key, value) || key->most == 0 ||
 	    (ms >= key->least && ms <= key->most && (key->step == 0 || ms % key->step == 0))) {
 		*out = ms;
 		return true;

@@ -44,7 +44,9 @@ enum key_flag {
 	ONE = 1 << 2,  /* only one */
 	SOME = 1 << 3, /* one or more, also once list variables are expanded */
 	BARE = 1 << 4, /* words that hold no variables: a percent sign is one */
-	KEY_FLAGS = 5, /* so many bits; those of one table alone come after them */
+	/* In cluster.conf: commas part its words too, as they do those of every key with `each`. */
+	COMMAS = 1 << 5,
+	KEY_FLAGS = 6, /* so many bits; those of one table alone come after them */
 };
 
 struct key {
@@ -89,6 +91,8 @@ int key_line(const struct key *table, const int lines[TABLE_KEYS_MAX], const cha
 /* Puts what the value means where `field` points; a text stays where it is. False when reported; a
  * wrong text is there all the same, so that nobody reports it as missing, too. */
 bool key_set(const struct key *key, const struct place *place, const char *value, void *field);
+/* Whether the value is the key's word for nothing, or a plain no. */
+bool key_is_none(const struct key *key, const char *value);
 /* Of a key with `each`: whether there are not too many words, and all are good. */
 bool key_words_good(const struct key *key, const struct place *place, const struct words *words);
 /* Of all files, one after another; NULL behind the last. */

@@ -8,6 +8,8 @@
 #include "src/config/text.h"
 
 #define FOUND_BYTES 64 /* of a wrong value are shown */
+#define BLANKS	    " \t"
+#define SEPARATORS  ",;"
 
 static bool blank(char c)
 {
@@ -39,9 +41,8 @@ bool place_expected(const struct place *place, const char *found, const char *ex
 	config_report_add(
 		place->report, place->file, place->line, "%s: found \"%.*s\"%s, expected %s%s",
 		place->key, length, found, found[length] ? "…" : "", expected,
-		text_has_false_quotes(found)
-			? "; its quotes are a word processor's, and quote nothing: write \""
-			: "");
+		text_has_false_quotes(found) ? "; its quotes are a word processor's: write \""
+					     : "");
 	return false;
 }
 
@@ -70,15 +71,31 @@ bool lines_init(struct lines *lines, struct arena *arena, struct config_report *
 	return lines->text != NULL;
 }
 
-/* The length of the word in single quotes at text[0], 0 if there is none: an apostrophe quotes
- * nothing. */
-static size_t single_quoted(const char *text, size_t size)
+/* A word in quotes that know no backslash: single or typographic ones. */
+struct quoted {
+	size_t length; /* with both quotes; 0: there is no such word */
+	size_t quote;  /* bytes of each quote */
+};
+
+/* The length of the quote at text[0]. The kind FALSE_QUOTES stands for the plain single quote. */
+static size_t quote_at(const char *text, size_t size, enum false_quote kind)
 {
-	for (size_t i = 1; size > 0 && text[0] == '\'' && i < size; i++) {
-		if (text[i] == '\'' && (i + 1 == size || blank(text[i + 1])))
-			return i + 1;
+	return kind < FALSE_QUOTES ? text_false_quote(text, size, kind)
+				   : size > 0 && text[0] == '\'';
+}
+
+/* The one at text[0], before the end or one of `behind`: an apostrophe quotes nothing. */
+static struct quoted simply_quoted(const char *text, size_t size, const char *behind)
+{
+	for (enum false_quote kind = 0; kind <= FALSE_QUOTES; kind++) {
+		const size_t quote = quote_at(text, size, kind);
+		for (size_t i = quote; quote > 0 && i < size; i++) {
+			if (quote_at(text + i, size - i, kind) > 0 &&
+			    (i + quote == size || strchr(behind, text[i + quote])))
+				return (struct quoted){i + quote, quote};
+		}
 	}
-	return 0;
+	return (struct quoted){0};
 }
 
 /* The length of a line without its comment and trailing blanks. */
@@ -89,7 +106,7 @@ static size_t strip(const char *text, size_t size)
 	for (size_t i = 0; i < size; i++) {
 		char c = text[i];
 		bool begins = !quoted && (i == 0 || blank(text[i - 1]) || text[i - 1] == '=');
-		size_t single = begins ? single_quoted(text + i, size - i) : 0;
+		size_t single = begins ? simply_quoted(text + i, size - i, BLANKS).length : 0;
 		if (single > 0)
 			i += single - 1;
 		else if (quoted && c == '\\' && i + 1 < size)
@@ -237,6 +254,9 @@ static void drop_needless_quotes(const char **text, size_t *size)
 	for (size_t i = 1; i + 1 < *size; i++) {
 		if (strchr(" \t\"'\\#", (*text)[i]))
 			return;
+		for (enum false_quote kind = 0; kind < FALSE_QUOTES; kind++)
+			if (text_false_quote(*text + i, *size - i, kind) > 0)
+				return;
 	}
 	++*text;
 	*size -= 2;
@@ -306,7 +326,9 @@ static bool pair(struct lines *lines, const char *text, size_t size, struct line
 				  text);
 		return false;
 	}
+	const char *written = value;
 	drop_needless_quotes(&value, &length);
+	line->was_quoted = value != written;
 	line->kind = LINE_PAIR;
 	line->key = key_copy(lines->arena, text, key);
 	line->value = arena_strndup(lines->arena, value, length);
@@ -396,6 +418,40 @@ static char *quoted_word(struct arena *arena, const struct place *place, const c
 	return word;
 }
 
+/* Likewise one that does not begin with a plain double quote. NAME=“a b” is the word NAME=a b. */
+static char *other_word(struct arena *arena, const struct place *place, const char *value,
+			size_t *at)
+{
+	const char *word = value + *at;
+	const size_t size = strlen(word), plain = strcspn(word, BLANKS "\"");
+	const char *equals = memchr(word, '=', plain);
+	struct quoted quoted = simply_quoted(word, size, BLANKS);
+	size_t name = 0;
+
+	if (quoted.length == 0 && equals && equals[1] != '\'') {
+		name = (size_t)(equals + 1 - word);
+		quoted = simply_quoted(word + name, size - name, BLANKS);
+	}
+	if (quoted.length == 0 &&
+	    (text_false_quote(word, size, FALSE_QUOTE_DOUBLE) > 0 ||
+	     text_false_quote(word + name, size - name, FALSE_QUOTE_DOUBLE) > 0)) {
+		place_expected(place, word, "a closing quote");
+		return NULL;
+	}
+	if (quoted.length == 0 && word[plain] == '"') {
+		place_expected(place, word, "the whole word in quotes: \"WORD\"");
+		return NULL;
+	}
+	*at += quoted.length > 0 ? name + quoted.length : plain;
+	char *copy = quoted.length > 0 ? arena_printf(arena, "%.*s%.*s", (int)name, word,
+						      (int)(quoted.length - 2 * quoted.quote),
+						      word + name + quoted.quote)
+				       : arena_strndup(arena, word, plain);
+	if (!copy)
+		place_wrong(place, "out of memory");
+	return copy;
+}
+
 bool words_split(struct arena *arena, const struct place *place, const char *value,
 		 struct words *words)
 {
@@ -410,25 +466,43 @@ bool words_split(struct arena *arena, const struct place *place, const char *val
 			return place_wrong(place, "found more than %u words, expected fewer",
 					   LINE_WORDS_MAX);
 
-		char *word;
-		size_t single = single_quoted(value + at, strlen(value + at));
-		if (single > 0) {
-			word = arena_strndup(arena, value + at + 1, single - 2);
-			at += single;
-		} else if (value[at] == '"') {
-			word = quoted_word(arena, place, value, &at);
-			if (!word)
-				return false;
-		} else {
-			size_t from = at;
-			while (value[at] && !blank(value[at]) && value[at] != '"')
-				at++;
-			if (value[at] == '"')
-				return place_expected(place, value + from,
-						      "the whole word in quotes: \"WORD\"");
-			word = arena_strndup(arena, value + from, at - from);
-		}
+		char *word = value[at] == '"' ? quoted_word(arena, place, value, &at)
+					      : other_word(arena, place, value, &at);
+		if (!word)
+			return false;
 		if (!words_add(arena, words, word))
 			return place_wrong(place, "out of memory");
 	}
+}
+
+/* Of the word at the start of a list. */
+static size_t list_word_length(const char *text)
+{
+	size_t length = simply_quoted(text, strlen(text), BLANKS SEPARATORS).length;
+
+	if (length > 0)
+		return length;
+	if (text[0] == '"') {
+		for (length = 1; text[length] && text[length] != '"'; length++)
+			length += text[length] == '\\' && text[length + 1];
+		return length + (text[length] == '"');
+	}
+	length = strcspn(text, BLANKS SEPARATORS);
+	while (text[0] == '/' && text[length] && !blank(text[length]) &&
+	       !strchr(BLANKS SEPARATORS "/*", text[length + 1]))
+		length += 1 + strcspn(text + length + 1, BLANKS SEPARATORS);
+	return length;
+}
+
+char *list_without_commas(struct arena *arena, const char *value)
+{
+	char *copy = arena_strndup(arena, value, strlen(value));
+
+	for (char *at = copy; at && *at;) {
+		if (strchr(BLANKS SEPARATORS, *at))
+			*at++ = ' ';
+		else
+			at += list_word_length(at);
+	}
+	return copy;
 }

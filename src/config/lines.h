@@ -7,7 +7,8 @@
  *   section  = "[" kind " " name "]"        only in cluster.conf
  *   comment  = "#" …                        at the start of a line or after a blank, outside quotes
  *   value    = { word blank }               a word with blanks, "#" or nothing in it is written
- *                                           "…", with \" and \\ inside, or '…'
+ *                                           "…", with \" and \\ inside, or '…'; a pair of
+ *                                           typographic quotes counts as '…'
  *
  * A backslash at its end ties a line to the next; together they have at most LINE_BYTES_MAX bytes.
  * Files written by hand or by other programs' habits mean the same: Private_Tmp is private-tmp, and
@@ -56,6 +57,7 @@ struct line {
 	int number;	   /* from 1; of several that are tied together the first */
 	const char *key;   /* LINE_SECTION: its kind, e.g. "node" */
 	const char *value; /* trimmed, without the comment, never empty; LINE_SECTION: its name */
+	bool was_quoted;   /* LINE_PAIR: it is one word, and its quotes are gone */
 };
 
 struct lines {
@@ -83,6 +85,9 @@ void key_spell(char *key);
 /* Splits a value into words, quotes removed. False when something was reported. */
 bool words_split(struct arena *arena, const struct place *place, const char *value,
 		 struct words *words);
+/* A copy with blanks for the commas and semicolons between words. One within the name of a path
+ * stays: "/a,b" is one word, "/a,/b" are two. NULL with errno ENOMEM. */
+char *list_without_commas(struct arena *arena, const char *value);
 /* Appends a word that lives in the arena to words that are empty or were all added so. False with
  * errno ENOMEM, also for a NULL that failed so. */
 bool words_add(struct arena *arena, struct words *words, char *word);

@@ -110,17 +110,21 @@ size_t text_false_blank(const char *text, size_t size)
 	return (unsigned char)text[0] < 0x80 ? 0 : begins_with_one(text, size, blanks);
 }
 
+size_t text_false_quote(const char *text, size_t size, enum false_quote kind)
+{
+	static const char *const quotes[FALSE_QUOTES][4] = {
+		[FALSE_QUOTE_SINGLE] = {"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9a"},
+		[FALSE_QUOTE_DOUBLE] = {"\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e"},
+		[FALSE_QUOTE_GUILLEMET] = {"\xc2\xab", "\xc2\xbb"},
+	};
+	return begins_with_one(text, size, quotes[kind]);
+}
+
 bool text_has_false_quotes(const char *text)
 {
-	static const char *const quotes[] = {
-		"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9a", /* single */
-		"\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e", /* double */
-		"\xc2\xab",	"\xc2\xbb",			/* guillemets */
-		NULL,
-	};
-	for (size_t size = strlen(text); size > 0; text++, size--) {
-		if (begins_with_one(text, size, quotes) > 0)
-			return true;
-	}
+	for (size_t size = strlen(text); size > 0; text++, size--)
+		for (enum false_quote kind = 0; kind < FALSE_QUOTES; kind++)
+			if (text_false_quote(text, size, kind) > 0)
+				return true;
 	return false;
 }

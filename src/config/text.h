@@ -26,7 +26,11 @@ const char *text_plain(struct arena *arena, struct config_report *report, const 
  */
 size_t text_false_blank(const char *text, size_t size);
 
-/* Whether there are quotes of a word processor in it, which quote nothing here. */
+/* The typographic quotes of word processors and web pages. Any two of a kind are a pair. */
+enum false_quote { FALSE_QUOTE_SINGLE, FALSE_QUOTE_DOUBLE, FALSE_QUOTE_GUILLEMET, FALSE_QUOTES };
+
+/* The length of the quote of that kind at the start of text[0..size); 0: there is none. */
+size_t text_false_quote(const char *text, size_t size, enum false_quote kind);
 bool text_has_false_quotes(const char *text);
 
 #endif

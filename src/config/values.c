@@ -1,6 +1,7 @@
 #include "src/config/values.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -58,20 +59,37 @@ bool value_duration(const struct place *place, const char *text, uint32_t *ms)
 	return place_expected(place, text, "a duration such as 500ms, 5s, 2m, 1h, or none");
 }
 
+/* "K", "kB", "KiB" and so on: by how many bits it shifts. -1: no unit of size. */
+static int size_shift(const char *unit)
+{
+	static const char prefixes[] = "KMGT";
+	const char *prefix = *unit ? strchr(prefixes, toupper((unsigned char)*unit)) : NULL;
+
+	unit += prefix != NULL;
+	if (*unit && strcasecmp(unit, "B") != 0 && !(prefix && strcasecmp(unit, "iB") == 0))
+		return -1;
+	return prefix ? 10 * (int)(prefix - prefixes + 1) : 0;
+}
+
+/* Two decimals at most: 1.500M is 1500M to half of the world. */
 bool value_size(const struct place *place, const char *text, uint64_t *bytes)
 {
-	uint64_t count = 0;
-	size_t length = digits(text, &count);
-	if (length > 0) {
-		const char *unit = text + length;
-		unsigned shift = *unit == 'K' ? 10 : *unit == 'M' ? 20 : *unit == 'G' ? 30 : 0;
-		bool known = *unit == 0 || (shift > 0 && unit[1] == 0);
-		if (known && count <= (UINT64_MAX >> shift)) {
-			*bytes = count << shift;
-			return true;
-		}
+	uint64_t count = 0, hundredths = 0;
+	const size_t length = digits(text, &count);
+	const char *unit = text + length;
+	const bool fraction = unit[0] == '.' && digit(unit[1]);
+
+	if (fraction) {
+		hundredths = 10 * (uint64_t)(unit[1] - '0');
+		unit += 2;
+		hundredths += digit(*unit) ? (uint64_t)(*unit++ - '0') : 0;
 	}
-	return place_expected(place, text, "a size such as 64K, 1M, 2G");
+	const int shift = size_shift(unit + strspn(unit, " \t"));
+	if (length == 0 || shift < 0 || (fraction && shift == 0) || count > UINT64_MAX >> shift)
+		return place_expected(place, text, "a size such as 64K, 1M, 2G%s",
+				      length > 0 && strpbrk(text, ".,") ? ", 1.5G, 1.25G" : "");
+	*bytes = (count << shift) + (hundredths << shift) / 100;
+	return true;
 }
 
 bool number_in(const char *text, int64_t least, int64_t most, int64_t *out)
@@ -96,10 +114,17 @@ bool value_number(const struct place *place, const char *text, int64_t least, in
 			      (long long)most);
 }
 
+bool word_is_no(const char *text)
+{
+	return strcasecmp(text, "no") == 0 || strcasecmp(text, "false") == 0 ||
+	       strcasecmp(text, "off") == 0;
+}
+
 bool value_bool(const struct place *place, const char *text, bool *out)
 {
-	bool yes = strcmp(text, "yes") == 0;
-	if (!yes && strcmp(text, "no") != 0)
+	const bool yes = strcasecmp(text, "yes") == 0 || strcasecmp(text, "true") == 0 ||
+			 strcasecmp(text, "on") == 0;
+	if (!yes && !word_is_no(text))
 		return place_expected(place, text, "yes or no");
 	*out = yes;
 	return true;
@@ -117,22 +142,22 @@ bool value_octal(const struct place *place, const char *text, mode_t *out)
 	return true;
 }
 
+bool is_name(const char *text)
+{
+	const size_t length = strspn(text, SMALL_ALPHANUMERIC ".-");
+
+	return length > 0 && length < NAME_BYTES && !text[length] && !strchr(".-", text[0]);
+}
+
 bool value_name(const struct place *place, const char *text, char out[NAME_BYTES])
 {
-	size_t length = 0;
-	for (; text[length]; length++) {
-		char c = text[length];
-		bool first = (c >= 'a' && c <= 'z') || digit(c);
-		if (!first && (length == 0 || (c != '.' && c != '-')))
-			break;
-	}
-	if (length == 0 || text[length] || length >= NAME_BYTES)
+	if (!is_name(text))
 		return place_expected(
 			place, text,
 			"a name of at most %d of a-z 0-9 . -, the first a letter or digit",
 			NAME_BYTES - 1);
 	memset(out, 0, NAME_BYTES); /* to its end: it travels whole */
-	memcpy(out, text, length);
+	memcpy(out, text, strlen(text) + 1);
 	return true;
 }
 

@@ -16,16 +16,19 @@
 
 /* "500ms", "5s", "2m", "1h", up to 24h; "none" = 0. */
 bool value_duration(const struct place *place, const char *text, uint32_t *ms);
-/* "64K", "1M", "2G" (powers of 1024), or a plain number of bytes. */
+/* "64K", "1.5G", "5 GB", "1TiB" (all powers of 1024, in any case), or a plain number of bytes. */
 bool value_size(const struct place *place, const char *text, uint64_t *bytes);
 /* A decimal number without plus sign, blanks or leading zeros. number_in says nothing. */
 bool number_in(const char *text, int64_t least, int64_t most, int64_t *out);
 bool value_number(const struct place *place, const char *text, int64_t least, int64_t most,
 		  int64_t *out);
-bool value_bool(const struct place *place, const char *text, bool *out); /* yes, no */
+/* yes, true, on; no, false, off: in any case. */
+bool value_bool(const struct place *place, const char *text, bool *out);
+bool word_is_no(const char *text);
 /* Three or four octal digits that begin with 0: "022", "0022". */
 bool value_octal(const struct place *place, const char *text, mode_t *out);
 /* A name of a node, role, address or share: [a-z0-9][a-z0-9.-]*, below NAME_BYTES. */
+bool is_name(const char *text);
 bool value_name(const struct place *place, const char *text, char out[NAME_BYTES]);
 bool value_ipv4(const struct place *place, const char *text, struct in_addr *out);
 bool value_prefix(const struct place *place, const char *text,

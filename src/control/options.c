@@ -7,6 +7,7 @@
 #include "src/base/log.h"
 #include "src/config/values.h"
 #include "src/control/answer.h"
+#include "src/control/site_arguments.h"
 #include "src/control/verbs.h"
 
 #define PLACE(member) offsetof(struct client_options, member)
@@ -156,6 +157,7 @@ int client_options(int argc, char **argv, int least, int most, struct client_opt
 	}
 	if (o->help)
 		exit(answer_end(verb_help(argv[0])));
+	site_arguments_resolve(argv[0], o);
 	if (o->arguments >= least)
 		return 0;
 	usage_error(argv[0], "an argument is missing");

@@ -506,10 +506,6 @@ static const struct refused refused[] = {
 	    "c:20: prefer: found \"web7\", expected the name of a node"),
 	ROW(TOP NODES "[address web]\naddress = 10.77.0.100/24\nrole = web\nprefer = data1\n",
 	    "c:20: prefer: found node \"data1\" of role data, expected one of role web"),
-	ROW(TOP NODES WEB "[share the-customers-own-shop.example.org]\naddress = web\n",
-	    "c:21: share: found \"the-customers-own-shop.example.org\", expected a name of at most "
-	    "31 letters; "
-	    "the site's longer host names belong into its key \"names\""),
 	ROW(TOP NODES WEB "[share a]\n", "c:21: share: found no key \"address\", expected one"),
 	ROW(TOP NODES WEB "[share a]\naddress = web\n",
 	    "c:22: address: found address \"web\" of role web, expected one of role data"),
@@ -594,15 +590,9 @@ static const struct refused refused[] = {
 	ROW(ON_A "names = shop_1.example\n",
 	    "c:23: names: found \"shop_1.example\", expected a host name: at most 253 letters, "
 	    "digits, hyphens and dots"),
-	ROW(ON_A "names = example.org.\n",
-	    "c:23: names: found \"example.org.\", expected a host name: at most 253 letters, "
-	    "digits, hyphens and dots"),
 	ROW(ON_A "names = a.*.example\n",
 	    "c:23: names: found \"a.*.example\", expected a host name: at most 253 letters, "
 	    "digits, hyphens and dots"),
-	ROW(ON_A "names = M\xc3\xbcnchen.example\n",
-	    "c:23: names: found \"M\xc3\xbcnchen.example\", expected its ASCII form, "
-	    "xn--mnchen-3ya.example"),
 	ROW(ON_A "names = b.example\n[share b.example]\naddress = nfs-a\n",
 	    "c:24: share: found host name b.example, as of share a, expected each host name once"),
 	ROW(ON_A "names = old.example\nredirect = old.example a\n",

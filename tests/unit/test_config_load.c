@@ -522,7 +522,7 @@ static const struct wrong wrong_profiles[] = {
 			"a-z 0-9 . -, the first a letter or digit"),
 	ROW("boot-modules = a/b", "profiles/t.profile:1: boot-modules: found \"a/b\", expected the "
 				  "name of a kernel module"),
-	ROW("lock-down = on", "profiles/t.profile:1: lock-down: found \"on\", expected yes or no"),
+	ROW("lock-down = ok", "profiles/t.profile:1: lock-down: found \"ok\", expected yes or no"),
 	ROW("lock-down = yes\nlock-down = yes",
 	    "profiles/t.profile:2: lock-down: found a second time, expected once"),
 	ROW("sysctl = a.b", "profiles/t.profile:1: sysctl: found \"a.b\", expected NAME=VALUE such "
