@@ -611,6 +611,9 @@ const struct key identity_keys[] = {
 	 "of data and php nodes, the same on all: the databases' passwords are made of it", 0,
 	 KIND_KEY, .at = AT(database_key)},
 	{"mail-password", "of data nodes: that of the user in `mail-relay`", .kind = KIND_OWN},
+	{"acme-eab",
+	 "of data nodes: KEYID:KEY, if the `acme` server wants an external account binding",
+	 .kind = KIND_OWN},
 	{0},
 };
 
@@ -633,6 +636,22 @@ static bool set_password(const struct place *place, const char *value,
 	return true;
 }
 
+/* The value is a secret: no message repeats it. */
+static bool set_acme_eab(const struct place *place, const char *value, char out[ACME_EAB_BYTES])
+{
+	const size_t id = strcspn(value, ": \t\"'");
+	const char *key = value[id] == ':' ? value + id + 1 : "";
+	const size_t length = strspn(key, ALPHANUMERIC "-_");
+
+	if (id == 0 || length == 0 || key[length + strspn(key + length, "=")] ||
+	    id + 1 + length >= ACME_EAB_BYTES)
+		return place_wrong(
+			place,
+			"found something else, expected KEYID:KEY with the key in base64url");
+	memcpy(out, value, id + 1 + length); /* without padding, which uacme refuses */
+	return true;
+}
+
 bool node_identity_parse(struct node_identity *identity, const char *file, const char *text,
 			 size_t size, struct config_report *report)
 {
@@ -648,8 +667,11 @@ bool node_identity_parse(struct node_identity *identity, const char *file, const
 		const struct place place = {report, file, line.number, line.key};
 		const struct key *key = key_find(
 			identity_keys, &line, &place,
-			", expected name, secret-key, database-key or mail-password", key_lines);
-		if (key && key->kind == KIND_OWN)
+			", expected name, secret-key, database-key, mail-password or acme-eab",
+			key_lines);
+		if (key && strcmp(key->name, "acme-eab") == 0)
+			set_acme_eab(&place, line.value, identity->acme_eab);
+		else if (key && key->kind == KIND_OWN)
 			set_password(&place, line.value, identity->mail_password);
 		else if (key)
 			key_set(key, &place, line.value, (char *)identity + key->at);

@@ -29,6 +29,7 @@
 #define NAMESERVERS_MAX	      3	  /* more the C library does not ask */
 #define GOSSIP_PORT_DEFAULT   7946
 #define MAIL_PASSWORD_BYTES   256
+#define ACME_EAB_BYTES	      512
 #define SHARE_USER_DEFAULT    800
 #define SHARE_FORM_BYTES      (1024 * 1024)   /* of a form, besides the file that it sends */
 #define CERTIFICATES	      ".certificates" /* no share can be called so */
@@ -160,6 +161,7 @@ struct node_identity {
 	uint8_t secret_key[KEY_BYTES];
 	uint8_t database_key[KEY_BYTES];	 /* all 0: none */
 	char mail_password[MAIL_PASSWORD_BYTES]; /* "": none */
+	char acme_eab[ACME_EAB_BYTES];		 /* external account binding, KEYID:KEY; "": none */
 };
 
 /*

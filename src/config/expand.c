@@ -145,6 +145,18 @@ static bool read_acme_root(const struct expander *e, struct value *value)
 	return !e->scope->cluster->acme_root || add(e, value, e->scope->cluster->acme_root);
 }
 
+/* One secret of node.conf, for the environment of a service that may not read that file. */
+static bool read_secret(const struct expander *e, struct value *value)
+{
+	const struct node_identity *identity = e->scope->identity;
+	const bool mail = strcmp(value->name, "mail.password") == 0;
+	const char *secret = !identity ? "" : mail ? identity->mail_password : identity->acme_eab;
+	char text[sizeof(*identity)];
+
+	snprintf(text, sizeof(text), "%s=%s", mail ? "MAIL_PASSWORD" : "ACME_EAB", secret);
+	return !secret[0] || add(e, value, text);
+}
+
 /* The service of that name, for profiles. */
 static bool read_mail(const struct expander *e, struct value *value)
 {
@@ -427,7 +439,9 @@ static const struct variable {
 	{"trusted-proxies", CLUSTER, WORDS, .at = AT(proxies)},
 	{"acme", CLUSTER, LIST, .read = read_acme},
 	{"acme-root", CLUSTER, LIST, .read = read_acme_root},
+	{"acme.eab", CLUSTER, LIST, .read = read_secret},
 	{"mail", CLUSTER, LIST, .read = read_mail},
+	{"mail.password", CLUSTER, LIST, .read = read_secret},
 	{"ssh", CLUSTER, LIST, .read = read_ssh},
 	{"passwords", CLUSTER, LIST, .read = read_password_service},
 	{"databases", CLUSTER, LIST, .read = read_databases},
