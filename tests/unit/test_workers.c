@@ -28,9 +28,33 @@ static void their_number_follows_the_machine(void **state)
 				 cases[i].workers);
 }
 
+static void a_site_leaves_memory_to_its_neighbours(void **state)
+{
+	static const struct {
+		unsigned memory_mib, page_mib, sites, total_mib;
+	} cases[] = {
+		{220, 128, 2, 70},     /* the demo: less than one page may ask for */
+		{960, 128, 2, 440},    /* half of what the node does not need */
+		{960, 128, 60, 440},   /* another site restarts nobody's workers */
+		{960, 128, 1, 880},    /* no neighbour */
+		{64000, 128, 5, 2048}, /* more than its workers can use is of no use to it */
+		{960, 512, 2, 576},    /* the operator has allowed large pages */
+		{0, 128, 0, 48},       /* nothing is known */
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		assert_int_equal(workers_total_memory((uint64_t)cases[i].memory_mib << 20,
+						      (uint64_t)cases[i].page_mib << 20,
+						      cases[i].sites),
+				 (uint64_t)cases[i].total_mib << 20);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(their_number_follows_the_machine)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(their_number_follows_the_machine),
+		cmocka_unit_test(a_site_leaves_memory_to_its_neighbours)};
 
 	return cmocka_run_group_tests_name("workers", tests, NULL, NULL);
 }
