@@ -8,20 +8,36 @@
 #include <unistd.h>
 
 #include "services/share-files/seed.h"
+#include "services/share-files/served.h"
 #include "services/share-files/share-files.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 
-/* Where PHP keeps the site's sessions (php-cgi@): for its own eyes. */
+/*
+ * Where PHP keeps the site's sessions (php-cgi@). The directory gets its owner out of the site's
+ * reach: inside, the site could swap it for something of root's before the chown.
+ */
 static int make_sessions(int root_fd, const struct cluster_share *share,
 			 const struct tree_owner *owner)
 {
-	char path[NAME_BYTES + sizeof("/.sessions")];
+	char path[NAME_BYTES + sizeof("/" SESSIONS)];
 
-	snprintf(path, sizeof(path), "%s/.sessions", share->name);
-	if (mkdirat(root_fd, path, 0700) < 0)
-		return errno == EEXIST ? 0 : -1;
-	return fchownat(root_fd, path, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW);
+	snprintf(path, sizeof(path), "%s/" SESSIONS, share->name);
+	if (tree_has(root_fd, path))
+		return 0;
+	const int fd = seed_lock_soon(root_fd, share->name);
+	if (fd < 0)
+		return -1;
+	int result = 0;
+	if ((mkdirat(fd, SESSIONS, 0700) < 0 && errno != EEXIST) ||
+	    fchownat(fd, SESSIONS, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    renameat(fd, SESSIONS, root_fd, path) < 0)
+		result = -1;
+	const int saved = errno;
+	unlinkat(fd, SESSIONS, AT_REMOVEDIR);
+	seed_unlock(root_fd, fd, share->name);
+	errno = saved;
+	return result;
 }
 
 int make_share(int root_fd, const struct cluster_share *share, gid_t group)
@@ -38,7 +54,10 @@ int make_share(int root_fd, const struct cluster_share *share, gid_t group)
 	} else {
 		log_info("made share %s", share->name);
 	}
-	return make_sessions(root_fd, share, &owner);
+	/* A site can cause this failure, and the file servers of all sites wait for share-dirs. */
+	if (make_sessions(root_fd, share, &owner) < 0)
+		log_warn("%s: make " SESSIONS, share->name);
+	return 0;
 }
 
 /* Those that are missing, of the address of that name; NULL: those that this node makes. */

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -15,6 +16,7 @@
 #define PATH_BYTES  (sizeof(FILLING) + NAME_BYTES + sizeof("/whole") + 8)
 #define SMALL_FILES 32
 #define SMALL_BYTES (1u << 20)
+#define LOCK_MS	    2000
 #define STATUS_MS   500
 #define LOG_MS	    10000
 
@@ -87,7 +89,7 @@ int seed_make_share(int root_fd, const struct cluster_share *share, const struct
 bool seed_is_small(const struct cluster_share *share)
 {
 	struct tree_count count;
-	int fd = share->seed ? open(share->seed, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	int fd = share->seed ? tree_open_path(share->seed) : -1;
 
 	if (fd < 0)
 		return false;
@@ -143,7 +145,7 @@ static int copy_seed(int filling_fd, const struct cluster_share *share, gid_t gr
 		.begin_ms = now_ms,
 		.log_ms = now_ms,
 	};
-	int from_fd = open(share->seed, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int from_fd = tree_open_path(share->seed);
 	int to_fd = tree_open(filling_fd, "seed");
 	int result = -1;
 
@@ -182,6 +184,18 @@ static int move_in(int root_fd, int filling_fd, const char *share_name)
 int seed_lock(int root_fd, const char *share_name)
 {
 	return lock_filling(root_fd, share_name, LOCK_NB);
+}
+
+int seed_lock_soon(int root_fd, const char *share_name)
+{
+	const uint64_t end_ms = loop_now_ms() + LOCK_MS;
+
+	for (;;) {
+		const int fd = seed_lock(root_fd, share_name);
+		if (fd >= 0 || errno != EWOULDBLOCK || loop_now_ms() >= end_ms)
+			return fd;
+		poll(NULL, 0, 20);
+	}
 }
 
 void seed_unlock(int root_fd, int filling_fd, const char *share_name)

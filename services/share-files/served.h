@@ -9,10 +9,11 @@
 #include <stddef.h>
 
 #define SERVED_BY ".served-by"
+#define SESSIONS  ".sessions"
 
 /* What is so at one moment: in a backup it is of no use, and brought back it does harm. */
 #define SHARE_PRESENT(EACH) \
-	EACH(".sessions") EACH(".partial") EACH(".mail") EACH(".cron") EACH(SERVED_BY)
+	EACH(SESSIONS) EACH(".partial") EACH(".mail") EACH(".cron") EACH(SERVED_BY)
 /* What was. */
 #define SHARE_PAST(EACH) EACH(".logs") EACH(".database")
 

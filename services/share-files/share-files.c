@@ -72,7 +72,7 @@ static bool is_ours(const struct worker_context *context, int root_fd,
 static unsigned long files_of(const char *seed)
 {
 	struct tree_count count = {0};
-	int fd = seed ? open(seed, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	int fd = seed ? tree_open_path(seed) : -1;
 
 	if (fd >= 0) {
 		tree_measure(fd, &count);

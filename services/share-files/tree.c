@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/share-files/served.h"
 #include "src/base/log.h"
 
 #define COPY_BYTES     (1u << 20)
@@ -34,6 +35,48 @@ int tree_close(int fd, int result)
 int tree_open(int directory_fd, const char *name)
 {
 	return openat(directory_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* One component of a path. A FIFO in a site must not block the caller. */
+static int open_component(int directory_fd, const char *name, bool last)
+{
+	const int flags = (last ? O_RDONLY : O_PATH) | O_CLOEXEC;
+	struct stat st;
+
+	if (fstat(directory_fd, &st) < 0)
+		return -1;
+	if (st.st_uid == 0 || st.st_uid == geteuid())
+		return openat(directory_fd, name, flags);
+	const int fd = openat(directory_fd, name, flags | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0)
+		return -1;
+	if (fstat(fd, &st) < 0)
+		return tree_close(fd, -1);
+	if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+		return fd;
+	errno = S_ISLNK(st.st_mode) ? ELOOP : ENXIO;
+	return tree_close(fd, -1);
+}
+
+int tree_open_path(const char *path)
+{
+	char name[NAME_MAX + 1];
+	int fd = open(path[0] == '/' ? "/" : ".", O_PATH | O_CLOEXEC);
+
+	for (bool last = false; fd >= 0 && !last;) {
+		const size_t length = strcspn(path, "/");
+		if (length > NAME_MAX) {
+			errno = ENAMETOOLONG;
+			return tree_close(fd, -1);
+		}
+		snprintf(name, sizeof(name), "%.*s", (int)length, path);
+		last = path[length] == '\0';
+		fd = tree_close(fd, open_component(fd, length == 0 && path[0] ? "." : name, last));
+		path += length + !last;
+		if (!last && path[0] == '\0')
+			path = ".";
+	}
+	return fd;
 }
 
 bool tree_has(int directory_fd, const char *name)
@@ -70,12 +113,37 @@ int tree_walk_below(int directory_fd, const char *name, int depth, void *owner, 
 	return fd < 0 ? -1 : tree_close(fd, tree_walk(fd, depth + 1, owner, each));
 }
 
-static int remove_one(void *owner, int fd, const char *name, int depth)
+struct removal {
+	int top;	      /* the directory that is being emptied */
+	unsigned long lifted; /* directories that were too deep, and were moved into it */
+};
+
+static int lift(struct removal *removal, int fd, const char *name)
+{
+	char spare[32];
+
+	do
+		snprintf(spare, sizeof(spare), "deep-%lu", removal->lifted++);
+	while (tree_has(removal->top, spare));
+	return renameat(fd, name, removal->top, spare);
+}
+
+/* 0: it is gone. 1: it is a directory. -1 with errno. */
+static int remove_file(int fd, const char *name)
 {
 	if (unlinkat(fd, name, 0) == 0 || errno == ENOENT)
 		return 0;
-	if (errno != EISDIR && errno != EPERM)
-		return -1;
+	return errno == EISDIR || errno == EPERM ? 1 : -1;
+}
+
+static int remove_one(void *owner, int fd, const char *name, int depth)
+{
+	const int result = remove_file(fd, name);
+
+	if (result <= 0)
+		return result;
+	if (depth == TREE_DEPTH_MAX)
+		return lift(owner, fd, name);
 	if (tree_walk_below(fd, name, depth, owner, remove_one) < 0)
 		return -1;
 	return unlinkat(fd, name, AT_REMOVEDIR);
@@ -83,7 +151,20 @@ static int remove_one(void *owner, int fd, const char *name, int depth)
 
 int tree_remove(int directory_fd, const char *name)
 {
-	return remove_one(NULL, directory_fd, name, 0);
+	int result = remove_file(directory_fd, name);
+	unsigned long lifted;
+
+	if (result <= 0)
+		return result;
+	struct removal removal = {.top = tree_open(directory_fd, name)};
+	if (removal.top < 0)
+		return -1;
+	do {
+		lifted = removal.lifted;
+		result = tree_walk(removal.top, 0, &removal, remove_one);
+	} while (result == 0 && removal.lifted != lifted);
+	return tree_close(removal.top, result) < 0 ? -1
+						   : unlinkat(directory_fd, name, AT_REMOVEDIR);
 }
 
 static int measure_one(void *owner, int fd, const char *name, int depth)
@@ -135,12 +216,20 @@ static bool is_complete(const struct copying *c, const char *name, const struct 
 	       to.st_uid == c->copy->owner.uid && to.st_gid == c->copy->owner.gid;
 }
 
+/* A seed may be part of a running site: the file may have become a FIFO, or grow without end. */
 static int fill_file(const struct copying *c, int from_fd, int to_fd, const struct stat *st)
 {
-	ssize_t n;
+	struct stat now;
+	ssize_t n = 1;
 
-	while ((n = sendfile(to_fd, from_fd, NULL, COPY_BYTES)) > 0)
-		;
+	if (fstat(from_fd, &now) < 0)
+		return -1;
+	if (!S_ISREG(now.st_mode)) {
+		errno = ENXIO;
+		return -1;
+	}
+	for (off_t left = now.st_size; left > 0 && n > 0; left -= n)
+		n = sendfile(to_fd, from_fd, NULL, left < COPY_BYTES ? (size_t)left : COPY_BYTES);
 	if (n < 0 || fchown(to_fd, c->copy->owner.uid, c->copy->owner.gid) < 0)
 		return -1;
 	return fchmod(to_fd, final_mode(st));
@@ -160,7 +249,7 @@ static int copy_file(const struct copying *c, const char *name, const struct sta
 	}
 	if (to_fd < 0)
 		return -1;
-	int from_fd = openat(c->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	int from_fd = served_open(c->from, name, 0);
 	int result = from_fd < 0 ? -1 : fill_file(c, from_fd, to_fd, st);
 	if (from_fd >= 0)
 		tree_close(from_fd, 0);

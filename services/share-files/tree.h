@@ -4,7 +4,7 @@
  *
  * All of it works below open directories and follows no link, so that it may be done as root in
  * directories that others can change meanwhile. Each level of a tree takes descriptors:
- * TREE_DEPTH_MAX is the limit (ELOOP).
+ * TREE_DEPTH_MAX is the limit (ELOOP), except for tree_remove().
  */
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_TREE_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_TREE_H
@@ -34,11 +34,17 @@ struct tree_copy {
 
 /* Opens a directory, never through a link. -1 with errno. */
 int tree_open(int directory_fd, const char *name);
+/*
+ * Opens a path that an operator named, for reading. It may lead through a site. In a directory
+ * that belongs to another user, no symbolic link is followed (ELOOP), and only a regular file or a
+ * directory is opened (ENXIO). -1 with errno.
+ */
+int tree_open_path(const char *path);
 /* Closes it and returns `result`; errno stays as it was. */
 int tree_close(int fd, int result);
 /* Whether there is anything of that name. */
 bool tree_has(int directory_fd, const char *name);
-/* Removes name with all it holds; done as well if it is not there. -1 with errno. */
+/* Removes name with all it holds, at any depth; done as well if it is not there. -1 with errno. */
 int tree_remove(int directory_fd, const char *name);
 /* What is in an open directory and all below. -1 with errno. */
 int tree_measure(int fd, struct tree_count *count);

@@ -25,13 +25,13 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
+#include "src/base/utf8.h"
 #include "src/process/landlock.h"
 #include "src/worker/worker.h"
 
 #define TAR	     "/usr/bin/tar"
 #define LINE_BYTES   512
 #define PROGRESS_MS  1000
-#define LOCK_MS	     2000
 #define NEW_SHARE_MS 10000
 #define COMPLAINTS   20	       /* of tar that are passed on */
 #define NO_TIME_S    315532800 /* 1980: older files are those of archives that keep no times */
@@ -61,6 +61,18 @@ static void send_line(const struct upload *u, const char *line)
 		socket_send_all(u->client, "\n", 1);
 }
 
+/* Names and text from an archive must not end the line, or command the operator's terminal. */
+static void make_printable(char *text)
+{
+	while (*text != '\0') {
+		const size_t length = utf8_length(text);
+		if (length == 0 || utf8_is_control(text))
+			*text++ = '?';
+		else
+			text += length;
+	}
+}
+
 /* One line to the client; how it ended is kept until all is put away. */
 __attribute__((format(printf, 3, 4))) static void tell(struct upload *u, char kind, const char *fmt,
 						       ...)
@@ -71,6 +83,7 @@ __attribute__((format(printf, 3, 4))) static void tell(struct upload *u, char ki
 	va_start(ap, fmt);
 	vsnprintf(line + 1, sizeof(line) - 1, fmt, ap);
 	va_end(ap);
+	make_printable(line + 1);
 	if (kind == UPLOAD_DONE || kind == UPLOAD_FAILED)
 		memcpy(u->end, line, sizeof(line));
 	else
@@ -389,8 +402,11 @@ static int tidy_one(void *owner, int fd, const char *name, int depth)
 
 /* --- the steps of one upload */
 
-/* The directory of that path below fd, made if it is missing. -1 with errno. */
-static int make_path(int fd, const char *path, const struct tree_owner *owner)
+/*
+ * The directory of that path below fd; no link is followed. With an `owner`, what is missing is
+ * made: only for the stage, where no site can swap a directory before its chown. -1 with errno.
+ */
+static int open_below(int fd, const char *path, const struct tree_owner *owner)
 {
 	char part[NAME_MAX + 1];
 	int at = tree_open(fd, ".");
@@ -398,8 +414,8 @@ static int make_path(int fd, const char *path, const struct tree_owner *owner)
 	while (at >= 0 && *path != '\0') {
 		const size_t length = strcspn(path, "/");
 		snprintf(part, sizeof(part), "%.*s", (int)length, path);
-		const bool made = mkdirat(at, part, 0755) == 0;
-		int next = made || errno == EEXIST ? tree_open(at, part) : -1;
+		const bool made = owner && mkdirat(at, part, 0755) == 0;
+		int next = !owner || made || errno == EEXIST ? tree_open(at, part) : -1;
 		if (made && next >= 0 && fchown(next, owner->uid, owner->gid) < 0)
 			next = tree_close(next, -1);
 		at = tree_close(at, next);
@@ -408,21 +424,43 @@ static int make_path(int fd, const char *path, const struct tree_owner *owner)
 	return at;
 }
 
+/* The directory below fd that holds the link of --link. -1 with errno. */
+static int open_above_link(const struct upload *u, int fd, const struct tree_owner *owner)
+{
+	const char *link = u->request.link, *slash = strrchr(link, '/');
+	char above[UPLOAD_PATH_BYTES];
+
+	snprintf(above, sizeof(above), "%.*s", slash ? (int)(slash - link) : 0, link);
+	return open_below(fd, above, owner);
+}
+
+static int tidy(struct upload *u, int stage_fd)
+{
+	if (tree_walk(stage_fd, 0, u, tidy_one) == 0)
+		return syncfs(stage_fd) < 0 ? failed(u, "have it written to the disks") : 0;
+	if (errno != ELOOP)
+		return failed(u, "check what was unpacked");
+	tell(u, UPLOAD_FAILED,
+	     "found directories nested deeper than %d levels; nothing was changed", TREE_DEPTH_MAX);
+	return -1;
+}
+
 static int fill_stage(struct upload *u)
 {
-	int stage_fd = -1, into_fd = -1, result = -1;
+	int stage_fd = -1, into_fd = -1, above_fd = -1, result = -1;
 
 	if (tree_remove(u->filling_fd, u->unpacking) < 0 ||
 	    mkdirat(u->filling_fd, u->unpacking, 0755) < 0 ||
 	    (stage_fd = tree_open(u->filling_fd, u->unpacking)) < 0 ||
 	    fchown(stage_fd, u->owner.uid, u->owner.gid) < 0 ||
-	    (into_fd = make_path(stage_fd, u->request.path, &u->owner)) < 0) {
+	    (above_fd = open_above_link(u, stage_fd, &u->owner)) < 0 ||
+	    (into_fd = open_below(stage_fd, u->request.path, &u->owner)) < 0) {
 		failed(u, "make a directory to unpack in");
 	} else if (unpack(u, into_fd) == 0) {
-		result = 0;
-		if (tree_walk(stage_fd, 0, u, tidy_one) < 0 || syncfs(stage_fd) < 0)
-			result = failed(u, "have it written to the disks");
+		result = tidy(u, stage_fd);
 	}
+	if (above_fd >= 0)
+		close(above_fd);
 	if (into_fd >= 0)
 		close(into_fd);
 	if (stage_fd >= 0)
@@ -442,11 +480,7 @@ static int move_link(const struct upload *u)
 	strcat(target, u->request.path);
 	snprintf(draft, sizeof(draft), "link@%s", u->context.self->name);
 	unlinkat(u->filling_fd, draft, 0);
-	char above[UPLOAD_PATH_BYTES] = "";
-	if (slash != NULL)
-		snprintf(above, sizeof(above), "%.*s", (int)(slash - u->request.link),
-			 u->request.link);
-	int at = make_path(u->share_fd, above, &u->owner);
+	int at = open_above_link(u, u->share_fd, NULL);
 	if (at < 0)
 		return -1;
 	int result = -1;
@@ -481,20 +515,6 @@ static int publish(struct upload *u)
 	return 0;
 }
 
-/* Whoever connects has share-files look for seeds that are due, which takes this lock for a moment.
- */
-static int lock_soon(int root_fd, const char *share_name)
-{
-	const uint64_t end_ms = loop_now_ms() + LOCK_MS;
-
-	for (;;) {
-		const int fd = seed_lock(root_fd, share_name);
-		if (fd >= 0 || errno != EWOULDBLOCK || loop_now_ms() >= end_ms)
-			return fd;
-		poll(NULL, 0, 20);
-	}
-}
-
 /* One that has just come to the cluster file gets its directory within seconds. */
 static int open_share(int root_fd, const char *name)
 {
@@ -506,11 +526,32 @@ static int open_share(int root_fd, const char *name)
 	return fd;
 }
 
+/* Whether the link of --link can be made, or moved. */
+static bool may_link(struct upload *u)
+{
+	const char *link = u->request.link, *slash = strrchr(link, '/');
+	const int at = open_above_link(u, u->share_fd, NULL);
+	struct stat st;
+
+	if (at < 0 && errno == ENOENT)
+		return true;
+	if (at < 0) {
+		tell(u, UPLOAD_FAILED,
+		     "found a link or a file on the way to %s, expected directories", link);
+		return false;
+	}
+	const bool taken = fstatat(at, slash ? slash + 1 : link, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+			   !S_ISLNK(st.st_mode);
+	close(at);
+	if (taken)
+		tell(u, UPLOAD_FAILED, "%s is there, and is no link", link);
+	return !taken;
+}
+
 /* Nothing is begun for a request that cannot end well. */
 static bool is_possible(struct upload *u)
 {
 	struct upload_request *r = &u->request;
-	struct stat st;
 
 	u->share = cluster_find_share(u->context.cluster, r->share);
 	if (u->share == NULL) {
@@ -528,12 +569,9 @@ static bool is_possible(struct upload *u)
 		tell(u, UPLOAD_FAILED, "%s/%s: %s", u->directory, r->share, strerror(errno));
 		return false;
 	}
-	if (r->link[0] != '\0' && fstatat(u->share_fd, r->link, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-	    !S_ISLNK(st.st_mode)) {
-		tell(u, UPLOAD_FAILED, "%s is there, and is no link", r->link);
+	if (r->link[0] != '\0' && !may_link(u))
 		return false;
-	}
-	u->filling_fd = lock_soon(u->root_fd, r->share);
+	u->filling_fd = seed_lock_soon(u->root_fd, r->share);
 	if (u->filling_fd < 0 && errno == EWOULDBLOCK)
 		tell(u, UPLOAD_FAILED,
 		     "its seed or other files are being copied into it: try again");

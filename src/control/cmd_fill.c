@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "services/share-files/share-files.h"
+#include "services/share-files/tree.h"
 #include "services/share-files/upload.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
@@ -70,7 +71,7 @@ static int parse(int argc, char **argv, struct upload_request *request, const ch
 }
 
 /* What is in a directory, as a stream of tar's. -1 with a message. */
-static int open_directory(const char *directory, pid_t *reader)
+static int open_directory(int directory_fd, pid_t *reader)
 {
 	int out[2];
 
@@ -80,9 +81,8 @@ static int open_directory(const char *directory, pid_t *reader)
 	}
 	pid_t tar = fork();
 	if (tar == 0) {
-		if (dup2(out[1], 1) == 1)
-			execl(TAR, "tar", "--create", "--file=-", "--directory", directory, ".",
-			      (char *)NULL);
+		if (fchdir(directory_fd) == 0 && dup2(out[1], 1) == 1)
+			execl(TAR, "tar", "--create", "--file=-", ".", (char *)NULL);
 		log_warn("run " TAR);
 		_exit(111);
 	}
@@ -105,15 +105,18 @@ static int open_source(const char *source, pid_t *reader)
 		log_warnx("no FILE, and standard input is a terminal");
 		return -1;
 	}
-	int fd = open(source, O_RDONLY | O_CLOEXEC);
+	int fd = tree_open_path(source);
+	if (fd < 0 && (errno == ELOOP || errno == ENXIO)) {
+		log_warnx("%s: found a symbolic link or a special file in another user's "
+			  "directory, expected files and directories only",
+			  source);
+		return -1;
+	}
 	if (fd < 0 || fstat(fd, &st) < 0) {
 		log_warn("%s", source);
 		return -1;
 	}
-	if (!S_ISDIR(st.st_mode))
-		return fd;
-	close(fd);
-	return open_directory(source, reader);
+	return S_ISDIR(st.st_mode) ? tree_close(fd, open_directory(fd, reader)) : fd;
 }
 
 /* Prints what the service says until it has said how it ended. Exit code. */

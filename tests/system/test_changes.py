@@ -121,3 +121,17 @@ def test_who_takes_nothing_has_to_begin_anew_and_others_do_not_wait_for_him(shar
     while more := stuck.connection.recv(1 << 20):
         total += len(more)
     assert total < 230 * len(names)
+
+
+def test_a_path_that_is_too_long_stops_nothing(shares):
+    php = Php(1009)
+    assert php.hears("") == []
+    folder = os.open(shares / "a.example", os.O_RDONLY)
+    for _ in range(40):
+        os.mkdir("d" * 255, dir_fd=folder)
+        below = os.open("d" * 255, os.O_RDONLY, dir_fd=folder)
+        os.close(folder)
+        folder = below
+    os.close(folder)
+    (shares / "b.example/after").touch()
+    assert all(path.startswith("a.example") for path in php.hears("b.example"))

@@ -137,6 +137,23 @@ static void removes_what_uploads_have_left(void **state)
 	assert_true(there("a.example/" PARTIAL "/new"));
 }
 
+/* The site has planted links to its neighbour, and a FIFO for its settings. */
+static void follows_no_link_and_waits_for_no_fifo(void **state)
+{
+	(void)state;
+	assert_int_equal(mkdir("b.example", 0755), 0);
+	put("b.example/sess_old", "", NOW - 99 * DAY);
+	assert_int_equal(rename("a.example", "aside"), 0);
+	assert_int_equal(mkdir("a.example", 0755), 0);
+	assert_int_equal(symlink("../b.example", "a.example/.sessions"), 0);
+	assert_int_equal(symlink("../b.example", "a.example/" PARTIAL), 0);
+	assert_int_equal(mkfifo("a.example/.user.ini", 0644), 0);
+	look(true, 0);
+	assert_true(there("b.example/sess_old"));
+	assert_int_equal(rename("a.example", "planted"), 0);
+	assert_int_equal(rename("aside", "a.example"), 0);
+}
+
 /* A machine that lives in another year took the address over: all sessions seem old to it. */
 static void a_wrong_clock_removes_only_what_it_saw_unused(void **state)
 {
@@ -189,6 +206,7 @@ int main(void)
 		cmocka_unit_test(does_not_go_by_what_the_site_says_of_who_serves_it),
 		cmocka_unit_test(respects_what_the_site_says),
 		cmocka_unit_test(removes_what_uploads_have_left),
+		cmocka_unit_test(follows_no_link_and_waits_for_no_fifo),
 		cmocka_unit_test(a_wrong_clock_removes_only_what_it_saw_unused),
 		cmocka_unit_test(reads_settings_as_php_does),
 	};

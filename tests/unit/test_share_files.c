@@ -352,6 +352,21 @@ static void test_what_dead_clients_left_is_swept(void **state)
 	assert_true(exists("data/g.example/sub/.nfs000000000001a2b30000000"));
 }
 
+static void test_a_sweep_stays_in_its_site(void **state)
+{
+	static struct sweep_request request = {.known_s = INT64_MAX};
+	(void)state;
+	mkdir("data/h.example", 0755);
+	mkdir("data/neighbour", 0755);
+	write_text("data/neighbour/.nfs000000000001a2b300000001", "open");
+	assert_int_equal(symlink("../neighbour", "data/h.example/link"), 0);
+	assert_int_equal(mkfifo("data/h.example/.nfs000000000001a2b300000002", 0644), 0);
+	int fd = tree_open(data, "h.example");
+	assert_int_equal(sweep_tree(fd, &request), 0);
+	close(fd);
+	expect_text("data/neighbour/.nfs000000000001a2b300000001", "open");
+}
+
 /* As Linux 6.1 writes them. */
 static void test_a_clients_open_files(void **state)
 {
@@ -379,6 +394,7 @@ int main(void)
 		cmocka_unit_test(test_no_such_seed),
 		cmocka_unit_test(test_who_serves_a_share_replaces_its_files),
 		cmocka_unit_test(test_what_dead_clients_left_is_swept),
+		cmocka_unit_test(test_a_sweep_stays_in_its_site),
 		cmocka_unit_test(test_a_clients_open_files),
 	};
 	return cmocka_run_group_tests_name("share_files", tests, set_up, tear_down);
