@@ -6,6 +6,22 @@
 
 #include <cmocka.h>
 
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The site's move at the worst moment: between the look at a file and its chown. */
+static void (*before_chown)(void);
+
+static int racing_fchownat(int fd, const char *name, uid_t user, gid_t group, int flags)
+{
+	if (before_chown)
+		before_chown();
+	return fchownat(fd, name, user, group, flags);
+}
+
+#define fchownat racing_fchownat
 #include "services/share-owner/share-owner.c"
 
 enum { OLD = 800, NEW = 1001, WEB = 33 };
@@ -145,6 +161,71 @@ static void closes_a_share_to_the_others(void **state)
 	expect("d", 0, 0, 0755);
 }
 
+/* The first chown is that of the site's directory, the second that of `bait`. */
+static void swap_in_roots_file(void)
+{
+	static int calls;
+
+	if (++calls == 2)
+		assert_int_equal(rename("f/.sessions/roots", "f/bait"), 0);
+}
+
+static void gives_away_no_file_that_the_site_swaps_in(void **state)
+{
+	(void)state;
+	if (geteuid() != 0)
+		skip();
+	make("f", S_IFDIR | 0750, OLD, WEB);
+	make("f/.sessions", S_IFDIR | 0700, OLD, WEB);
+	make("f/.sessions/roots", S_IFREG | 0600, 0, 0);
+	make("f/bait", S_IFREG | 0644, OLD, OLD);
+	before_chown = swap_in_roots_file;
+	assert_int_equal(run("f", NEW), 0);
+	before_chown = NULL;
+	expect("f/bait", 0, 0, 0600);
+}
+
+/* The site has renamed a file of the web server's, and has planted a FIFO and a link. */
+static void takes_no_system_user_for_the_old_one(void **state)
+{
+	(void)state;
+	if (geteuid() != 0)
+		skip();
+	make("neighbour", S_IFDIR | 0750, OLD, WEB);
+	make("neighbour/page", S_IFREG | 0644, OLD, OLD);
+	make("g", S_IFDIR | 0750, OLD, WEB);
+	make("g/.sessions", S_IFREG | 0600, WEB, WEB);
+	make("g/log", S_IFREG | 0600, WEB, WEB);
+	make("g/fifo", S_IFIFO | 0600, OLD, OLD);
+	assert_int_equal(symlink("../neighbour", "g/link"), 0);
+	assert_int_equal(run("g", NEW), 0);
+	expect("g/log", WEB, WEB, 0600);
+	expect("g/fifo", NEW, NEW, 0600);
+	expect("g", NEW, WEB, 0750);
+	expect("neighbour/page", OLD, OLD, 0644);
+}
+
+/* `apply --back`, or a third user, in the middle of a change. */
+static void follows_a_change_that_interrupts_another(void **state)
+{
+	static const uid_t users[] = {OLD, 1003};
+	(void)state;
+	if (geteuid() != 0)
+		skip();
+	for (size_t i = 0; i < 2; i++) {
+		make("h", S_IFDIR | 0750, NEW, WEB);
+		make("h/.sessions", S_IFDIR | 0700, OLD, WEB);
+		make("h/done", S_IFREG | 0644, NEW, NEW);
+		make("h/left", S_IFREG | 0644, OLD, OLD);
+		assert_int_equal(run("h", users[i]), 0);
+		expect("h", users[i], WEB, 0750);
+		expect("h/.sessions", users[i], WEB, 0700);
+		expect("h/done", users[i], users[i], 0644);
+		expect("h/left", users[i], users[i], 0644);
+		assert_int_equal(tree_remove(AT_FDCWD, "h"), 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -152,6 +233,9 @@ int main(void)
 		cmocka_unit_test(goes_on_where_it_was_interrupted),
 		cmocka_unit_test(is_not_held_up_by_what_a_page_has_made),
 		cmocka_unit_test(closes_a_share_to_the_others),
+		cmocka_unit_test(gives_away_no_file_that_the_site_swaps_in),
+		cmocka_unit_test(takes_no_system_user_for_the_old_one),
+		cmocka_unit_test(follows_a_change_that_interrupts_another),
 	};
 	return cmocka_run_group_tests_name("share_owner", tests, set_up, tear_down);
 }
