@@ -126,7 +126,7 @@ static void put_target(FILE *out, const char *text, size_t length)
 char *site_redirect(struct arena *arena, const struct cluster_share *share, size_t index)
 {
 	const char *from = share->redirects.word[index], *to = share->redirects.word[index + 1];
-	const size_t from_length = strcspn(from, "*"), to_length = strcspn(to, "*");
+	const size_t from_length = strcspn(from, "*"), to_length = strcspn(to, "*#");
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out = open_memstream(&text, &size);
@@ -149,10 +149,13 @@ char *site_redirect(struct arena *arena, const struct cluster_share *share, size
 		fputs(strchr(from, '?') ? "$" : "(?:\\?|$)", out);
 	fputs("\" => \"", out);
 	put_target(out, to, to_length);
-	if (to[to_length])
-		fputs("$1", out);
-	else if (!from[from_length] && !strchr(from, '?'))
+	/* The query belongs before a fragment. */
+	const char *rest = to + to_length, *star = strchr(rest, '*');
+	if (!from[from_length] && !strchr(from, '?'))
 		fputs("${qsa}", out);
+	put_target(out, rest, strcspn(rest, "*"));
+	if (star)
+		fputs("$1", out);
 	fputc('"', out);
 	return finish(arena, out, &text, &size);
 }
@@ -185,19 +188,30 @@ char *site_guarded(struct arena *arena, const struct cluster_share *share, size_
 			    index / 2, path[1] ? path : "");
 }
 
-char *site_password(struct arena *arena, const struct cluster_share *share, size_t index)
+/* `condition` is what the request is compared with. Browsers keep one password for each realm. */
+static char *ask_password(struct arena *arena, const struct cluster_share *share, size_t index,
+			  const char *condition)
 {
-	const char *guarded = site_guarded(arena, share, index);
 	char file[SITE_FILE_BYTES];
 
 	site_password_file(file, share, index);
-	/* Browsers keep one password for each realm. */
-	return guarded ? arena_printf(arena,
+	return condition
+		       ? arena_printf(arena,
 				      "\"%s\" { auth.backend.htpasswd.userfile = var.passwords + "
 				      "\"%s\" auth.require = ( \"\" => ( \"method\" => \"basic\", "
 				      "\"realm\" => \"%s\", \"require\" => \"valid-user\" ) ) }",
-				      guarded, file, share->passwords.word[index])
+				      condition, file, share->passwords.word[index])
 		       : NULL;
+}
+
+char *site_password(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	return ask_password(arena, share, index, site_guarded(arena, share, index));
+}
+
+char *site_numbered_password(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	return ask_password(arena, share, index, arena_printf(arena, "%zu", index / 2));
 }
 
 void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share, size_t index)

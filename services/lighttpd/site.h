@@ -42,6 +42,8 @@ char *site_header(struct arena *arena, const struct cluster_share *share, size_t
  */
 char *site_guarded(struct arena *arena, const struct cluster_share *share, size_t index);
 char *site_password(struct arena *arena, const struct cluster_share *share, size_t index);
+/* The same for `$REQUEST_HEADER["Site-Password"] ==`: served.lua gives the password's number. */
+char *site_numbered_password(struct arena *arena, const struct cluster_share *share, size_t index);
 /* The name of the copy of its file on web nodes. */
 void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share,
 			size_t index);

@@ -10,8 +10,9 @@
  * and says when it does not answer. While nobody answers there is a file DIRECTORY/.NAME.away:
  * lighttpd, which serves all sites by one thread, looks for that before it touches the share.
  *
- * Web nodes mount it read-only: they hand out files, PHP alone writes them. Where a client cache
- * runs (cachefiles), it is used.
+ * Web nodes mount it read-only: they hand out files, PHP alone writes them. The kernel follows no
+ * symbolic link there, since lighttpd may read all sites (services/lighttpd/served.lua.in). Where a
+ * client cache runs (cachefiles), it is used.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -165,7 +166,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	const bool told = stays && access(CHANGES_HEARD, F_OK) == 0;
 	bool cached = strcmp(context->self->role, "web") != 0 && cache_is_active();
 	if (strcmp(context->self->role, "web") == 0)
-		flags |= MS_RDONLY;
+		flags |= MS_RDONLY | MS_NOSYMFOLLOW;
 	inet_ntop(AF_INET, &address, server, sizeof(server));
 	inet_ntop(AF_INET, &context->self->address.address, client, sizeof(client));
 	snprintf(source, sizeof(source), "%s:/%s", server, share->name);

@@ -107,10 +107,12 @@ struct cluster_share {
 	struct words ssh_keys; /* who may send files and fetch them: "TYPE BASE64" */
 	uint32_t cache_ms;     /* browsers keep files for so long without asking; 0: not said */
 	bool front_controller; /* what is no file goes to /index.php */
-	bool https_only;       /* who comes by http is sent to https */
-	uint32_t hsts_days;    /* browsers are to insist on that for so long; 0: not said */
-	bool database;	       /* its pages have one: src/config/database.h */
-	const char *only;      /* the one role that may mount it; NULL: all but data */
+	struct words front_controllers; /* the folders that have one; none: served.lua looks */
+	uint32_t requests;		/* that a web node has under way for it */
+	bool https_only;		/* who comes by http is sent to https */
+	uint32_t hsts_days; /* browsers are to insist on that for so long; 0: not said */
+	bool database;	    /* its pages have one: src/config/database.h */
+	const char *only;   /* the one role that may mount it; NULL: all but data */
 	uint16_t id;
 };
 

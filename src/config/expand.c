@@ -7,6 +7,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "services/lighttpd/rules.h"
 #include "services/lighttpd/site.h"
 #include "src/config/database.h"
 #include "src/config/text.h"
@@ -358,6 +359,20 @@ static bool read_passwords(const struct expander *e, struct value *value)
 	return good;
 }
 
+static bool read_password_files(const struct expander *e, struct value *value)
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < value->share->passwords.count; i += 2)
+		good = add_made(e, value, site_numbered_password(e->arena, value->share, i));
+	return good;
+}
+
+static bool read_rules(const struct expander *e, struct value *value)
+{
+	return add_made(e, value, site_rules(e->arena, value->share));
+}
+
 /* In seconds, if there is any. */
 static bool read_seconds(const struct expander *e, struct value *value)
 {
@@ -485,6 +500,8 @@ static const struct variable {
 	{"share.moved-hosts", SHARE, LIST, .read = read_redirects},
 	{"share.headers", SHARE, LIST, .read = read_headers},
 	{"share.passwords", SHARE, LIST, .read = read_passwords},
+	{"share.password-files", SHARE, LIST, .read = read_password_files},
+	{"share.rules", SHARE, VALUE, .read = read_rules},
 	{"share.by-https", SHARE, LIST, .read = read_passwords},
 	{"share.rewrite", SHARE, MAYBE, .at = AT(front_controller), .text = "front-controller"},
 	{"share.https", SHARE, MAYBE, .at = AT(https_only), .text = "redirect"},

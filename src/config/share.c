@@ -20,6 +20,8 @@
 #define WORKERS_MAX	   64  /* = POOL_MEMBERS_MAX */
 #define SETTINGS_MAX	   128 /* they must fit into a command */
 #define SETTING_BYTES	   80  /* of a name that is looked up */
+#define REQUESTS_DEFAULT   500 /* a quarter of lighttpd's connections */
+#define REQUESTS_MAX	   100000
 #define HSTS_DAYS_MAX	   730
 
 /* The share that the present section describes. */
@@ -166,6 +168,20 @@ static bool is_site_path(const struct place *place, const char *text)
 {
 	return value_path(place, text) &&
 	       (!strpbrk(text, "\"\\") || place_expected(place, text, "no \" and no \\ in it"));
+}
+
+/* A path, or a name at any depth. Either may have wildcards. */
+static bool is_site_pattern(const struct place *place, const char *text)
+{
+	char path[LINE_BYTES_MAX + 2];
+
+	if (text[0] == '/')
+		return is_site_path(place, text);
+	if (strchr(text, '/') || !text[0])
+		return place_expected(place, text,
+				      "a path such as /private, or a name such as *.sql");
+	snprintf(path, sizeof(path), "/%s", text);
+	return is_site_path(place, path);
 }
 
 static bool is_page(const struct place *place, const char *text)
@@ -364,10 +380,14 @@ const struct key share_keys[] = {
 	 KIND_EITHER, .at = AT(front_controller), .words = "none front-controller"},
 	{"root", "the directory of it that visitors see, such as /public; default all",
 	 .set = set_root},
-	{"closed", "paths of the site that no visitor gets", REPEATS, .at = AT(closed),
-	 .each = is_site_path},
-	{"no-php", "paths of the site below which nothing is run as PHP", REPEATS, .at = AT(no_php),
-	 .each = is_site_path},
+	{"front-controllers", "the folders whose index.php gets what is no file: / /blog", REPEATS,
+	 .at = AT(front_controllers), .each = is_site_path},
+	{"closed", "paths or names that no client gets: /private *.sql", REPEATS, .at = AT(closed),
+	 .each = is_site_pattern},
+	{"no-php", "paths or names below which nothing is run as PHP", REPEATS, .at = AT(no_php),
+	 .each = is_site_pattern},
+	{"requests", "how many a web node has under way for the site, default 500", 0, KIND_NUMBER,
+	 .at = AT(requests), .least = 1, .most = REQUESTS_MAX},
 	{"redirect",
 	 "an old place and the new one, /old/* /new/* or two hosts; 302 if not for ever", REPEATS,
 	 .set = set_redirect},
@@ -408,6 +428,7 @@ void share_defaults(struct cluster_share *entry)
 	entry->memory_bytes = MEMORY_DEFAULT;
 	entry->upload_bytes = UPLOAD_DEFAULT;
 	entry->root = "";
+	entry->requests = REQUESTS_DEFAULT;
 	entry->mail_limit = MAIL_LIMIT_DEFAULT;
 }
 
@@ -614,6 +635,7 @@ static bool add_backup_keys(struct parser *parser, struct cluster_share *entry)
 /* What was not said and follows from the rest. */
 static void fill_in(struct parser *parser, struct cluster_share *entry)
 {
+	entry->front_controller |= entry->front_controllers.count > 0;
 	if (!entry->balance)
 		entry->balance = parser->cluster->balance;
 	if (!entry->mail_from)

@@ -1,0 +1,45 @@
+#include "services/lighttpd/rules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "src/config/values.h"
+
+static void put_rule(FILE *out, const char *key, const char *value)
+{
+	fprintf(out, " %s=", key);
+	for (; *value; value++) {
+		if (strchr(ALPHANUMERIC "/.*_-", *value))
+			fputc(*value, out);
+		else
+			fprintf(out, "%%%02X", (unsigned char)*value);
+	}
+}
+
+static void put_each(FILE *out, const char *key, const struct words *values, size_t stride)
+{
+	for (size_t i = 0; i < values->count; i += stride)
+		put_rule(out, key, values->word[i]);
+}
+
+char *site_rules(struct arena *arena, const struct cluster_share *site)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	fprintf(out, "name=%s requests=%u", site->name, site->requests);
+	put_rule(out, "root", site->root);
+	if (site->front_controller)
+		put_rule(out, "rewrite", "");
+	put_each(out, "closed", &site->closed, 1);
+	put_each(out, "no-php", &site->no_php, 1);
+	put_each(out, "password", &site->passwords, 2);
+	put_each(out, "front-controller", &site->front_controllers, 1);
+	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;
+	free(text);
+	return copy;
+}

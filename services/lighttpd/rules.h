@@ -1,0 +1,21 @@
+/*
+ * A site's rules, as served.lua gets them with each request: words KEY=VALUE with one blank
+ * between them. A value is percent-encoded, so it is the same text in lighttpd's configuration, in
+ * a header and in Lua.
+ *
+ *   name, root, requests     once, `name` first
+ *   rewrite                  if the site has any front controller
+ *   closed, no-php           once for each pattern
+ *   password                 once for each path, in the order of the site's `passwords`
+ *   front-controller         once for each folder of `front-controllers`
+ */
+#ifndef SUPERVISOR_SERVICES_LIGHTTPD_RULES_H
+#define SUPERVISOR_SERVICES_LIGHTTPD_RULES_H
+
+#include "src/base/arena.h"
+#include "src/config/cluster.h"
+
+/* NULL: out of memory. */
+char *site_rules(struct arena *arena, const struct cluster_share *site);
+
+#endif
