@@ -77,6 +77,12 @@ struct cluster_address {
 	uint16_t id;	  /* 1.. in the order of the file */
 };
 
+/* What one site may take of the database server. 0: not given (services/database/limits.h). */
+struct database_limits {
+	uint64_t size_bytes, memory_bytes;
+	uint32_t connections, cpus, time_ms;
+};
+
 /* A directory of the replicated filesystem, reached through exactly one service address of role
  * data; or, `nearest`, by each node through one of its own: cluster_share_address(). */
 struct cluster_share {
@@ -112,7 +118,8 @@ struct cluster_share {
 	bool https_only;		/* who comes by http is sent to https */
 	uint32_t hsts_days; /* browsers are to insist on that for so long; 0: not said */
 	bool database;	    /* its pages have one: src/config/database.h */
-	const char *only;   /* the one role that may mount it; NULL: all but data */
+	struct database_limits database_limits;
+	const char *only; /* the one role that may mount it; NULL: all but data */
 	uint16_t id;
 };
 

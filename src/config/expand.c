@@ -398,6 +398,15 @@ static bool read_database(const struct expander *e, struct value *value)
 	return good;
 }
 
+/* The service that tells its pages the name of their database; nothing when it has none. */
+static bool read_database_service(const struct expander *e, struct value *value)
+{
+	char service[sizeof("database-name@") + NAME_BYTES];
+
+	snprintf(service, sizeof(service), "database-name@%s", value->share->name);
+	return !value->share->database || add(e, value, service);
+}
+
 /* For the environment of its pages: where mail() leaves messages, and whom they come from. */
 static bool read_mail_from(const struct expander *e, struct value *value)
 {
@@ -508,6 +517,7 @@ static const struct variable {
 	{"share.cache", SHARE, LIST, .read = read_seconds},
 	{"share.hsts", SHARE, LIST, .read = read_seconds},
 	{"share.database", SHARE, LIST, .read = read_database},
+	{"share.database-service", SHARE, LIST, .read = read_database_service},
 	{"share.mail", SHARE, LIST, .read = read_mail_from},
 #undef AT
 };
