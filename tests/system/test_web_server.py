@@ -108,7 +108,6 @@ echo json_encode(['script' => basename(__FILE__), 'server' => $_SERVER, 'get' =>
 def shipped(folder, place, port, programs):
     """A service file and its templates, with other places."""
     ini = os.path.join(TOP, "image", "root", "php")
-    lua = os.path.dirname(programs.find("/usr/lib/x86_64-linux-gnu/liblua5.4-filesystem.so.0.0.0")) + "/lua/5.4"
     instead = {
         "/srv": f"{place}/srv",
         "/run/lighttpd": f"{place}/lighttpd",
@@ -123,7 +122,7 @@ def shipped(folder, place, port, programs):
         "/usr/sbin/lighttpd": f"{programs.find('/usr/sbin/lighttpd')} -m {place}/modules",
         "/usr/bin/php-cgi8.2 -c /etc": f"{programs.find('/usr/bin/php-cgi8.2')} -c {ini}/etc",
         " -dsession": f" -dzend_extension={programs.find('/usr/lib/php/20220829/opcache.so')} -dsession",
-        "paths-read = ": f"environment = LD_LIBRARY_PATH={programs.libraries} LUA_CPATH={lua}/?.so\npaths-read = {ini} ",
+        "paths-read = ": f"environment = LD_LIBRARY_PATH={programs.libraries}\npaths-read = {ini} ",
         "paths-execute = ": f"paths-execute = {place} {programs.unpacked} ",
     }
     texts = {}
