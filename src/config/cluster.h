@@ -95,9 +95,13 @@ struct cluster_share {
 	struct words programs; /* paths that its pages may execute */
 	uint32_t workers;      /* of PHP on each node; 0: not given, as many as suit the machine */
 	uint64_t memory_bytes; /* that a page may take */
-	uint64_t upload_bytes; /* of the largest file that a visitor may send */
-	uint64_t quota_bytes;  /* that its user may fill; 0: no limit */
-	struct words php;      /* NAME=VALUE, as php.ini has them */
+	uint64_t
+		total_memory_bytes; /* of all its processes on a php node; 0: as suits the machine */
+	uint32_t cpu_percent;	    /* of one processor on each php node; 0: no limit */
+	uint32_t processes;	    /* of its pages on a php node, and as many of its tasks */
+	uint64_t upload_bytes;	    /* of the largest file that a visitor may send */
+	uint64_t quota_bytes;	    /* that its user may fill; 0: no limit */
+	struct words php;	    /* NAME=VALUE, as php.ini has them */
 	struct words names;  /* host names besides its own; "*.NAME" is any one label before NAME */
 	const char *balance; /* how web servers choose a PHP node for it, in lighttpd's words */
 	const char *root;    /* the directory of it that visitors see, "/public"; "": all */

@@ -290,6 +290,26 @@ static bool read_workers(const struct expander *e, struct value *value)
 				      e->scope->cluster->share_count));
 }
 
+static bool read_total_memory(const struct expander *e, struct value *value)
+{
+	struct sysinfo machine = {0};
+
+	if (value->share->total_memory_bytes)
+		return add_number(e, value, value->share->total_memory_bytes);
+	sysinfo(&machine);
+	return add_number(e, value,
+			  workers_total_memory((uint64_t)machine.totalram * machine.mem_unit,
+					       value->share->memory_bytes,
+					       e->scope->cluster->share_count));
+}
+
+static bool read_cpu(const struct expander *e, struct value *value)
+{
+	const uint32_t percent = value->share->cpu_percent;
+
+	return percent ? add_number(e, value, percent) : add(e, value, "none");
+}
+
 /* The largest request: a file, and the form around it. */
 static bool read_post(const struct expander *e, struct value *value)
 {
@@ -492,6 +512,9 @@ static const struct variable {
 	{"share.seccomp", SHARE, VALUE, .read = read_seccomp},
 	{"share.workers", SHARE, VALUE, .read = read_workers},
 	{"share.memory", SHARE, BYTES, .at = AT(memory_bytes)},
+	{"share.total-memory", SHARE, VALUE, .read = read_total_memory},
+	{"share.cpu", SHARE, VALUE, .read = read_cpu},
+	{"share.processes", SHARE, NUMBER, .at = AT(processes)},
 	{"share.upload", SHARE, BYTES, .at = AT(upload_bytes)},
 	{"share.post", SHARE, VALUE, .read = read_post},
 	{"share.post-kib", SHARE, VALUE, .read = read_post},

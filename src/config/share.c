@@ -11,13 +11,15 @@
 #include "src/config/php_settings.h"
 #include "src/config/ssh_key.h"
 #include "src/config/values.h"
+#include "src/config/workers.h"
 
 /* docs/CLUSTER-FILE.md says why these. */
-#define MEMORY_DEFAULT	   (128ull << 20)
+#define CPU_PERCENT_MIN	   5
+#define CPU_PERCENT_MAX	   102400
+#define PROCESSES_DEFAULT  512
 #define UPLOAD_DEFAULT	   (64ull << 20)
 #define MAIL_LIMIT_DEFAULT 200
 #define MAIL_LIMIT_MAX	   1000000
-#define WORKERS_MAX	   64  /* = POOL_MEMBERS_MAX */
 #define SETTINGS_MAX	   128 /* they must fit into a command */
 #define SETTING_BYTES	   80  /* of a name that is looked up */
 #define REQUESTS_DEFAULT   500 /* a quarter of lighttpd's connections */
@@ -143,6 +145,20 @@ static bool set_php(struct parser *parser, const struct place *place, const char
 		if (!check_setting(share(parser), place, words.word[i]) ||
 		    !cluster_add_word(parser, place, &share(parser)->php, words.word[i]))
 			return false;
+	return true;
+}
+
+/* "50%" of one processor; the sign may be left out. */
+static bool set_cpu(struct parser *parser, const struct place *place, const char *value)
+{
+	char *end = NULL;
+	const unsigned long percent = strtoul(value, &end, 10);
+
+	if (strcmp(value, "none") != 0 && (percent < CPU_PERCENT_MIN || percent > CPU_PERCENT_MAX ||
+					   strcmp(end, *end ? "%" : "") != 0))
+		return place_expected(place, value, "%d%% to %d%% of one processor, or none",
+				      CPU_PERCENT_MIN, CPU_PERCENT_MAX);
+	share(parser)->cpu_percent = (uint32_t)percent;
 	return true;
 }
 
@@ -369,6 +385,15 @@ const struct key share_keys[] = {
 	 0, KIND_NUMBER, .at = AT(workers), .least = 1, .most = WORKERS_MAX},
 	{"memory", "16M to 64G, default 128M: what one page may take", 0, KIND_SIZE,
 	 .at = AT(memory_bytes), .least = 16ll << 20, .most = 64ll << 30},
+	{"total-memory",
+	 "32M or more: what its pages, tasks and /tmp may take on each php node; default as suits "
+	 "it",
+	 0, KIND_SIZE, .at = AT(total_memory_bytes), .least = 32ll << 20, .most = 1ll << 40},
+	{"cpu", "50% of one processor, 200%: what it may use on each php node; none (default)",
+	 .set = set_cpu},
+	{"processes",
+	 "processes and threads of its pages on each php node, and of its tasks; default 512", 0,
+	 KIND_NUMBER, .at = AT(processes), .least = 2 * WORKERS_MAX, .most = 16384},
 	{"upload", "1M to 2G, default 64M: the largest file that a visitor may send", 0, KIND_SIZE,
 	 .at = AT(upload_bytes), .least = 1ll << 20, .most = 2ll << 30},
 	{"quota", "1M or more: what all its files together may take; default no limit", 0,
@@ -436,7 +461,8 @@ void share_defaults(struct cluster_share *entry)
 {
 	entry->user = SHARE_USER_DEFAULT;
 	entry->port = cluster_share_port(entry->name);
-	entry->memory_bytes = MEMORY_DEFAULT;
+	entry->memory_bytes = PAGE_MEMORY_DEFAULT;
+	entry->processes = PROCESSES_DEFAULT;
 	entry->upload_bytes = UPLOAD_DEFAULT;
 	entry->root = "";
 	entry->requests = REQUESTS_DEFAULT;

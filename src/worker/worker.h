@@ -29,6 +29,7 @@ int access_log_worker(int argc, char **argv);
 int address_worker(int argc, char **argv);
 int backends_worker(int argc, char **argv);
 int memory_worker(int argc, char **argv);
+int site_limits_worker(int argc, char **argv);
 int nameserver_worker(int argc, char **argv);
 int netns_worker(int argc, char **argv);
 int mail_worker(int argc, char **argv);
