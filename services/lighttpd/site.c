@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/config/host.h"
 #include "src/config/lines.h"
 
 /* What was written, in the arena. */
@@ -25,7 +26,7 @@ static bool falls_under(const char *wildcard, const char *host)
 
 static bool has_name(const struct cluster_share *share, const char *host)
 {
-	if (strcmp(share->name, host) == 0)
+	if (strcmp(share->host, host) == 0)
 		return true;
 	for (size_t i = 0; i < share->names.count; i++)
 		if (strcmp(share->names.word[i], host) == 0)
@@ -57,12 +58,12 @@ static void put_wildcard(FILE *out, const struct cluster *cluster,
 {
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *other = &cluster->share[i];
-		char www[4 + NAME_BYTES];
+		char www[4 + HOST_BYTES];
 
 		if (other == share)
 			continue;
-		snprintf(www, sizeof(www), "www.%s", other->name);
-		except(out, wildcard, other->name);
+		snprintf(www, sizeof(www), "www.%s", other->host);
+		except(out, wildcard, other->host);
 		except(out, wildcard, www);
 		for (size_t k = 0; k < other->names.count; k++)
 			except(out, wildcard, other->names.word[k]);
@@ -76,9 +77,9 @@ static void put_wildcard(FILE *out, const struct cluster *cluster,
 bool site_names(struct arena *arena, const struct cluster *cluster,
 		const struct cluster_share *share, struct words *out)
 {
-	char *www = arena_printf(arena, "www.%s", share->name);
+	char *www = arena_printf(arena, "www.%s", share->host);
 	bool good = www &&
-		    words_add(arena, out, arena_strndup(arena, share->name, strlen(share->name)));
+		    words_add(arena, out, arena_strndup(arena, share->host, strlen(share->host)));
 
 	if (good && !is_taken(cluster, www))
 		good = words_add(arena, out, www);

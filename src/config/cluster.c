@@ -179,10 +179,10 @@ static bool set_address_prefer(struct parser *parser, const struct place *place,
 
 const struct key top_keys[] = {
 	{"cluster", "the cluster's name", REQUIRED, KIND_NAME, .at = AT(name)},
-	{"voters", "the nodes whose majority decides; an odd number", REQUIRED, .set = set_voters,
-	 .parts = PART(CLUSTER_NODES)},
+	{"voters", "the nodes whose majority decides; an odd number", REQUIRED | COMMAS,
+	 .set = set_voters, .parts = PART(CLUSTER_NODES)},
 	{"operators",
-	 "nodes whose commands and settings the others obey; none; default the data nodes",
+	 "nodes whose commands and settings the others obey; none; default the data nodes", COMMAS,
 	 .set = set_operators, .parts = PART(CLUSTER_NODES)},
 	{"lease",
 	 "500ms to 30s, default 1s: how long a lease lasts. All times of failover follow from it: "
@@ -298,6 +298,7 @@ static void set_defaults(struct parser *parser)
 	} else {
 		struct cluster_share *entry = &cluster->share[cluster->share_count - 1];
 		entry->id = (uint16_t)cluster->share_count;
+		entry->host = parser->site_host;
 		share_defaults(entry);
 	}
 }

@@ -86,7 +86,8 @@ struct database_limits {
 /* A directory of the replicated filesystem, reached through exactly one service address of role
  * data; or, `nearest`, by each node through one of its own: cluster_share_address(). */
 struct cluster_share {
-	char name[NAME_BYTES];
+	char name[NAME_BYTES]; /* of its directory, services and login: site_name() */
+	const char *host;      /* its main host name; mostly the same */
 	const struct cluster_address *address;
 	bool nearest;
 	const char *seed;      /* NULL, or the directory that a new share starts as a copy of */

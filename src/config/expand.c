@@ -327,10 +327,9 @@ static bool read_seccomp(const struct expander *e, struct value *value)
 static bool read_names(const struct expander *e, struct value *value)
 {
 	const struct words *names = &value->share->names;
-	char www[4 + NAME_BYTES];
+	bool good = add(e, value, value->share->host) &&
+		    add_made(e, value, arena_printf(e->arena, "www.%s", value->share->host));
 
-	snprintf(www, sizeof(www), "www.%s", value->share->name);
-	bool good = add(e, value, value->share->name) && add(e, value, www);
 	for (size_t i = 0; good && i < names->count; i++)
 		good = names->word[i][0] == '*' || add(e, value, names->word[i]);
 	return good;
@@ -524,6 +523,7 @@ static const struct variable {
 	{"share.cron", SHARE, WORDS, .at = AT(cron)},
 	{"share.warm-up", SHARE, WORDS, .at = AT(warm_up)},
 	{"share.ssh-keys", SHARE, WORDS, .at = AT(ssh_keys)},
+	{"share.host", SHARE, TEXT, .at = AT(host)},
 	{"share.root", SHARE, TEXT, .at = AT(root)},
 	{"share.balance", SHARE, TEXT, .at = AT(balance)},
 	{"share.names", SHARE, LIST, .read = read_names},

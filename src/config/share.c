@@ -399,7 +399,7 @@ const struct key share_keys[] = {
 	{"quota", "1M or more: what all its files together may take; default no limit", 0,
 	 KIND_SIZE, .at = AT(quota_bytes), .least = 1ll << 20, .most = 1ll << 50},
 	{"php", "settings of PHP for this site, NAME=VALUE as in php.ini", REPEATS, .set = set_php},
-	{"names", "more host names of the site; *.NAME is any one label more", REPEATS,
+	{"names", "more host names of the site; *.NAME is any one label more", REPEATS | COMMAS,
 	 .set = set_names},
 	{"rewrite", "front-controller: what is no file goes to /index.php; none (default)", 0,
 	 KIND_EITHER, .at = AT(front_controller), .words = "none front-controller"},
@@ -608,7 +608,7 @@ static void check_names(struct parser *parser)
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *entry = &cluster->share[i];
 
-		host[count++] = (struct host){entry->name, i};
+		host[count++] = (struct host){entry->host, i};
 		for (size_t k = 0; k < entry->names.count; k++)
 			host[count++] = (struct host){entry->names.word[k], i};
 		for (size_t k = 0; k < entry->redirects.count; k += 2)
@@ -676,7 +676,7 @@ static void fill_in(struct parser *parser, struct cluster_share *entry)
 	if (!entry->balance)
 		entry->balance = parser->cluster->balance;
 	if (!entry->mail_from)
-		entry->mail_from = arena_printf(parser->arena, "www@%s", entry->name);
+		entry->mail_from = arena_printf(parser->arena, "www@%s", entry->host);
 	if (!entry->mail_from || !add_backup_keys(parser, entry))
 		config_report_add(parser->report, parser->file, 0, "out of memory");
 }
