@@ -127,6 +127,13 @@ struct process_share {
 	uint32_t cpu_weight, io_weight;	      /* 1 to 10000; what says nothing has 100 */
 };
 
+/* A cgroup that it shares with other services, and the limits of them all together. */
+struct slice {
+	const char *name;	   /* NULL: it is in none */
+	uint64_t memory_max_bytes; /* 0: no limit; likewise the next */
+	uint32_t cpu_max_percent;  /* of one processor */
+};
+
 /* What its processes may ask the supervising process for: at the control socket, and by signals. */
 enum control_right {
 	RIGHT_NONE,
@@ -172,6 +179,8 @@ enum optional_bit {
 	OPTIONAL_HIDDEN,
 	OPTIONAL_TMP,
 	OPTIONAL_NETWORK,
+	OPTIONAL_SLICE_MEMORY_MAX,
+	OPTIONAL_SLICE_CPU_MAX,
 };
 
 #define CAGE_FAMILIES_MAX 9
@@ -271,6 +280,8 @@ struct service_def {
 	size_t template_count;
 
 	enum control_right control;
+	bool notify_from_main; /* sd_notify(3) messages of its other processes are refused */
+	struct slice slice;
 
 	/* What it runs as and may do; applied by src/process/sandbox.c between fork and exec. */
 	bool has_user, has_groups; /* the file has these keys */

@@ -348,6 +348,19 @@ static bool set_prefork(struct service_reader *reader, const struct place *place
 	return true;
 }
 
+static bool set_slice(struct service_reader *reader, const struct place *place,
+		      const struct words *words, void *field)
+{
+	const char *name = words->word[0];
+	const size_t length = strspn(name, ALPHANUMERIC "_-.");
+	(void)reader;
+	if (length == 0 || name[length] || length >= SERVICE_NAME_BYTES)
+		return place_expected(place, name, "at most %d letters, digits, and _-.",
+				      SERVICE_NAME_BYTES - 1);
+	*(const char **)field = name;
+	return true;
+}
+
 #define DEF(field)   offsetof(struct service_draft, def.field)
 #define DRAFT(field) offsetof(struct service_draft, field)
 
@@ -566,6 +579,16 @@ const struct key service_keys[] = {
 	 BARE | OPTIONAL(OPTIONAL_CPU_MAX), .at = DEF(share), .service = key_cpu_max},
 	{"io-weight", "1 to 10000, default 100: its part of a disk's time when that is short", 0,
 	 KIND_NUMBER, .at = DEF(share.io_weight), .least = 1, .most = 10000},
+	{"slice", "the name of a cgroup that it shares with other services", ONE | NO_GROUP,
+	 .at = DEF(slice.name), .service = set_slice},
+	{"slice-memory-max", "memory of all services of its slice together; default no limit",
+	 OPTIONAL(OPTIONAL_SLICE_MEMORY_MAX), KIND_SIZE, .at = DEF(slice.memory_max_bytes),
+	 .needs = "slice"},
+	{"slice-cpu-max", "percent of one processor for its slice; none (default)",
+	 OPTIONAL(OPTIONAL_SLICE_CPU_MAX), KIND_NUMBER, .at = DEF(slice.cpu_max_percent),
+	 .least = 1, .most = 102400, .none = "none", .words = "percent", .needs = "slice"},
+	{"notify-from", "whose sd_notify messages count: all (default) of its processes, or main",
+	 NO_GROUP, KIND_EITHER, .at = DEF(notify_from_main), .words = "all main"},
 	{"instances", "1 to 64: makes it a pool of so many members",
 	 ONE | APART | NO_GROUP | DAEMON, .at = DRAFT(instances), .service = set_instances},
 	{"prefork", "the variable that tells the program how many processes to make",
