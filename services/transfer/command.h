@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #define COMMAND_SFTP  "sftp" /* as sshd calls that subsystem (services/ssh/sshd.conf.in) */
 #define COMMAND_WORDS 512
@@ -13,14 +14,25 @@
  * changed. How many words, with a NULL behind them; 0: none, or too many. */
 size_t command_split(char *line, char *word[COMMAND_WORDS + 1]);
 
+struct rsync_site {
+	const char *directory; /* absolute */
+	gid_t group;	       /* of that directory */
+	bool read_only;	       /* the client may only fetch files */
+};
+
+struct rsync_command {
+	const char *argument[COMMAND_WORDS + COMMAND_OWN]; /* ends with NULL; points into `text` */
+	char text[64 * 1024];
+	size_t count, used;
+	bool too_long;
+};
+
 /*
- * The arguments of the rsync that serves the client, who has sent `word`. What it receives is
- * written to files in `partial`, and has its name when it is whole; what a lost connection leaves
- * there, the next one goes on from. `--delete` leaves what is not the owner's: visitors' sessions,
- * waiting mail; nor is that sent to him. `read_only`: he may fetch files, and no more. NULL: these
- * can be run; else why not.
+ * Builds the rsync command that serves a client who has sent `word`. A received file gets its name
+ * when it is complete, and a new connection resumes a file that was cut off. `--delete` keeps what
+ * the nodes store in the site's directory (served.h). Returns NULL, or the reason for a refusal.
  */
-const char *command_rsync(char *const word[], bool read_only, const char *const partial[2],
-			  const char *argument[COMMAND_WORDS + COMMAND_OWN]);
+const char *command_rsync(char *const word[], const struct rsync_site *site,
+			  struct rsync_command *command);
 
 #endif

@@ -28,6 +28,7 @@ enum sftp_type {
 /* Of OPEN. */
 enum sftp_flag {
 	SFTP_TO_WRITE = 0x02,
+	SFTP_APPEND = 0x04,
 	SFTP_CREATE = 0x08,
 	SFTP_TRUNCATE = 0x10,
 	SFTP_EXCLUSIVE = 0x20,

@@ -20,6 +20,7 @@
 #include "services/ssh/door.h"
 #include "services/transfer/command.h"
 #include "services/transfer/pump.h"
+#include "services/transfer/site_mode.h"
 #include "services/transfer/uploads.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
@@ -96,22 +97,23 @@ static int code_of(pid_t pid)
 
 static int run_rsync(const struct site *site, struct client *client)
 {
-	const char *argument[COMMAND_WORDS + COMMAND_OWN];
-	char *word[COMMAND_WORDS + 1], temporary[PATH_MAX], partial[PATH_MAX];
-	const char *const places[] = {temporary, partial};
+	static struct rsync_command command;
+	char *word[COMMAND_WORDS + 1];
+	struct stat top;
 
-	snprintf(temporary, sizeof(temporary), "--temp-dir=%s/" PARTIAL, site->directory);
-	snprintf(partial, sizeof(partial), "--partial-dir=%s/" PARTIAL, site->directory);
+	if (stat(site->directory, &top) < 0)
+		return refuse(site, client, "the site's directory cannot be read");
+	const struct rsync_site served = {site->directory, top.st_gid, is_read_only(client)};
 	if (command_split(client->command, word) == 0)
 		return refuse(site, client, "found no command, or one of too many words");
-	const char *wrong = command_rsync(word, is_read_only(client), places, argument);
+	const char *wrong = command_rsync(word, &served, &command);
 	if (wrong)
 		return refuse(site, client, wrong);
-	argument[0] = site->rsync;
+	command.argument[0] = site->rsync;
 	mkdir(PARTIAL, 0700);
 	pid_t pid = fork();
 	if (pid == 0)
-		run(client->standard, argument);
+		run(client->standard, command.argument);
 	if (pid < 0)
 		log_warn("fork");
 	for (int i = 0; i < 3; i++)
@@ -144,6 +146,17 @@ static int run_sftp(const struct site *site, const struct client *client)
 	return code_of(pid);
 }
 
+static int run_transfer(const struct site *site, struct client *client)
+{
+	const pid_t watcher = is_read_only(client) ? -1 : site_mode_watch(site->directory);
+	const int code = strcmp(client->command, COMMAND_SFTP) == 0 ? run_sftp(site, client)
+								    : run_rsync(site, client);
+
+	if (!is_read_only(client))
+		site_mode_finish(watcher, site->directory);
+	return code;
+}
+
 static int serve(void *owner, int fd, size_t others)
 {
 	const struct site *site = owner;
@@ -160,10 +173,8 @@ static int serve(void *owner, int fd, size_t others)
 		code = (uint8_t)refuse(site, &client, "no key can be kept from writing here");
 	else if (others >= CLIENTS_MAX)
 		code = (uint8_t)refuse(site, &client, "too many connections at once");
-	else if (strcmp(client.command, COMMAND_SFTP) == 0)
-		code = (uint8_t)run_sftp(site, &client);
 	else
-		code = (uint8_t)run_rsync(site, &client);
+		code = (uint8_t)run_transfer(site, &client);
 	log_info("%s: ended with exit code %d", client.visitor, code);
 	return socket_send_all(fd, &code, 1) ? 0 : 1;
 }

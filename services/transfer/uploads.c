@@ -12,6 +12,7 @@
 #include "src/base/log.h"
 
 #define NAME_MAX_KEPT 200 /* of a file's name in PARTIAL: there comes something behind it */
+#define NOT_RESUMED   "this upload cannot be resumed over the older file: send it from the start"
 
 /* Where a path of the client's leads, also if there is nothing yet. False: to no place of the
  * share, or none that can be. */
@@ -83,6 +84,23 @@ static bool begin(const struct upload *upload, const struct stat *whole, bool co
 	return good && got == 0;
 }
 
+/* The client resumes at the size of the older file, since it was told that size. False: the
+ * fragment is shorter, so the result would be a mixture of both. */
+static bool resume_over(const struct upload *upload, const struct stat *whole, uint32_t flags)
+{
+	struct stat part;
+
+	return lstat(upload->partial, &part) == 0 && part.st_size >= whole->st_size &&
+	       (!(flags & SFTP_APPEND) || truncate(upload->partial, whole->st_size) == 0);
+}
+
+static ino_t inode_of(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 ? st.st_ino : 0;
+}
+
 static void forget(struct uploads *uploads, struct upload *upload)
 {
 	for (size_t i = 0; i < UPLOADS_MAX; i++)
@@ -102,7 +120,7 @@ static struct upload *find_place(struct uploads *uploads)
 	return NULL;
 }
 
-/* What cannot be begun here goes to the server as it is, whose error is the right one. */
+/* What is no upload of a regular file of the site goes to the server as it is. */
 static size_t open_partial(struct uploads *uploads, const struct sftp_message *message,
 			   uint8_t *bytes, size_t length)
 {
@@ -128,19 +146,24 @@ static size_t open_partial(struct uploads *uploads, const struct sftp_message *m
 		return length;
 	}
 	mkdir(PARTIAL, 0700);
-	const size_t changed =
-		goes_on || begin(upload, whole, !anew)
-			? sftp_replace(bytes, length, upload->partial,
-				       (message->number | SFTP_CREATE) & ~(uint32_t)SFTP_EXCLUSIVE)
-			: 0;
-	if (changed == 0) {
-		log_warn("%s: begin it", upload->target);
-		forget(uploads, upload);
-		return length;
-	}
+	const bool ready = goes_on ? !whole || resume_over(upload, whole, message->number)
+				   : begin(upload, whole, !anew);
+	const uint32_t flags = (message->number | SFTP_CREATE) & ~(uint32_t)SFTP_EXCLUSIVE;
+	const size_t changed = ready ? sftp_replace(bytes, length, upload->partial, flags) : 0;
+
 	uploads->asked = upload;
 	uploads->id = message->id;
-	return changed;
+	if (changed > 0)
+		return changed;
+	if (goes_on) {
+		log_warnx("%s: " NOT_RESUMED, upload->target);
+	} else {
+		log_warn("%s: begin it", upload->target);
+		unlink(upload->partial);
+	}
+	/* The server fails to open the empty path, and the file stays as it is. */
+	upload->refusal = goes_on ? NOT_RESUMED : "no temporary file can be made in " PARTIAL;
+	return sftp_replace(bytes, length, "", 0);
 }
 
 /* The one with the message's handle; NULL: it is open for something else. */
@@ -187,6 +210,8 @@ size_t uploads_ask(struct uploads *uploads, uint8_t bytes[SFTP_MESSAGE_BYTES], s
 		unlink(partial);
 		return length;
 	}
+	if (whole && !is_open(uploads, partial))
+		return length;
 	const size_t changed = sftp_replace(bytes, length, partial, 0);
 	return changed > 0 ? changed : length;
 }
@@ -195,6 +220,8 @@ size_t uploads_ask(struct uploads *uploads, uint8_t bytes[SFTP_MESSAGE_BYTES], s
  * nobody's place: its client has heard of it, and closes it all the same. The answer's length. */
 static size_t finish(const struct upload *upload, uint8_t *bytes, size_t length, uint32_t id)
 {
+	if (inode_of(upload->partial) != upload->inode)
+		return sftp_write_failure(bytes, id, "another upload of this file has replaced it");
 	if (upload->broken) {
 		unlink(upload->partial);
 		return sftp_write_failure(bytes, id, "not all of it could be written");
@@ -226,9 +253,12 @@ size_t uploads_answer(struct uploads *uploads, uint8_t bytes[SFTP_MESSAGE_BYTES]
 	    message.length < sizeof(upload->handle)) {
 		memcpy(upload->handle, message.text, message.length);
 		upload->handle_length = message.length;
+		upload->inode = inode_of(upload->partial);
 		return length;
 	}
-	if (message.type == SFTP_STATUS && message.number == 0 && upload->handle_length > 0)
+	if (upload->refusal)
+		length = sftp_write_failure(bytes, message.id, upload->refusal);
+	else if (message.type == SFTP_STATUS && message.number == 0 && upload->handle_length > 0)
 		length = finish(upload, bytes, length, message.id);
 	/* The file server has lost some of it: ENOSPC comes as late as that. */
 	else if (upload->handle_length > 0)

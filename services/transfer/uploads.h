@@ -4,12 +4,16 @@
  * sftp-server opens a file under its own name and writes to it for as long as the line takes. This
  * stands between it and its client and has it write to a file in PARTIAL instead, which takes the
  * real one's place when the client closes it. Who loses the connection, or whose machine dies,
- * comes again and goes on (`reput`): to him the file looks as long as what has arrived of it.
+ * comes again and goes on (`reput`).
+ *
+ * Both a download and `reput` begin by asking for the file's size. So a complete file always shows
+ * its own size, and only a name without one shows the size of the fragment.
  */
 #ifndef SUPERVISOR_SERVICES_TRANSFER_UPLOADS_H
 #define SUPERVISOR_SERVICES_TRANSFER_UPLOADS_H
 
 #include <limits.h>
+#include <sys/types.h>
 
 #include "services/transfer/sftp.h"
 
@@ -21,7 +25,9 @@ struct upload {
 	char handle[SFTP_HANDLE_BYTES];
 	size_t handle_length; /* 0: it has none yet */
 	char partial[PATH_MAX], target[PATH_MAX];
-	bool broken; /* something of it could not be written */
+	ino_t inode;	     /* of `partial` when it was opened */
+	bool broken;	     /* something of it could not be written */
+	const char *refusal; /* why it is not opened; NULL: it is */
 };
 
 struct uploads {

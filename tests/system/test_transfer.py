@@ -177,7 +177,7 @@ def test_what_comes_by_sftp_has_its_name_when_it_is_whole(site):
         assert shell(s, f"cat {SHARE}/{name}") == before
         begun, inode = shell(s, f"stat -c '%s %i' {SHARE}/.partial/{name}.*").split()
         again = s.sftp("bob", f"ls -l {name}\nreput {large} {name}")
-        assert again.returncode == 0 and f" {begun} " in again.stdout and int(begun) < 3_000_000, again
+        assert again.returncode == 0 and f" {len(before) or begun} " in again.stdout and int(begun) < 3_000_000, again
         # The very file in which the first part was.
         assert shell(s, f"stat -c '%s %i' {SHARE}/{name}; cmp {SHARE}/{name} {large}") == f"3000000 {inode}\n"
     assert shell(s, f"ls {SHARE}/.partial") == ""
@@ -196,8 +196,8 @@ def test_what_comes_by_rsync_too(site):
               "b.example@127.0.0.1:site"]
     cut_off(s, slowly, "", lambda: arrived(s, "*film*") > 400_000 or arrived(s, ".film*") > 400_000)
     assert "film" not in shell(s, f"ls {SHARE}/site/in")
-    wait_for("what has arrived to be put aside", lambda: arrived(s, "film") > 400_000)
-    again = s.rsync("bob", "-a", "--stats", f"{folder}/", "b.example@127.0.0.1:site")
+    wait_for("what has arrived to be put aside", lambda: arrived(s, "../site/in/.~tmp~/film") > 400_000)
+    again = s.rsync("bob", "-a", "--delete", "--stats", f"{folder}/", "b.example@127.0.0.1:site")
     assert "Matched data: 0 " not in again.stdout and "Matched data: " in again.stdout, again
     assert s.rsync("bob", "-a", "b.example@127.0.0.1:site/", f"{site.place}/fetched").returncode == 0
     subprocess.run(["diff", "-r", folder, site.place / "fetched"], check=True)
@@ -231,3 +231,82 @@ def test_one_key_fetches_the_files_of_all_sites_and_changes_none(site):
     assert s.sftp("backups", f"get one {place}/by-sftp").returncode == 0 and (place / "by-sftp").exists()
     assert s.ssh("backups", "b.example").returncode == 1
     assert shell(s, f"ls -lRA {SHARE}") == before
+
+
+def make_tree(folder, version):
+    """Three files of one name."""
+    for path in ("index.php", "admin/index.php", "blog/index.php"):
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(f"{version} of {path}\n", "ascii")
+    return f"{folder}/"
+
+
+@needs_ssh
+@pytest.mark.parametrize("options", [
+    "--delay-updates", "-s --delay-updates", "--delay-updates --delete-after -F --compress", "--partial",
+    f"--delay-updates --partial-dir={SHARE}/.partial", "--partial-dir=.partial", "--temp-dir=/tmp", "--chown=1002:1002"])
+def test_each_file_gets_its_own_content(site, tmp_path, options):
+    """With --delay-updates, Ansible's default, index.php had the content of blog/index.php."""
+    for version in ("first", "the second"):
+        sent = site.rsync("bob", "-a", *options.split(), make_tree(tmp_path, version), "b.example@127.0.0.1:same-names")
+        assert sent.returncode == 0, sent.stderr
+        assert shell(site, f"diff -r {tmp_path} {SHARE}/same-names 2>&1") == ""
+
+
+@needs_ssh
+def test_a_tilde_is_the_directory_of_the_site(site, tmp_path):
+    """HOST:~/ made a directory named ~. An upload to /tmp succeeded, and was lost."""
+    s, tree = site, make_tree(tmp_path / "tree", "first")
+    for options, path in (((), "~/"), ((), "~/first"), (("--link-dest=~/first",), f"{SHARE}/two")):
+        assert s.rsync("bob", "-a", *options, tree, f"b.example@127.0.0.1:{path}").returncode == 0
+    assert shell(s, f"cd {SHARE}; cat index.php; stat -c %h two/index.php; ls -d ./~") == "first of index.php\n2\n"
+    make_tree(tmp_path / "tree", "the second")
+    assert s.rsync("bob", "-a", "--backup", "--backup-dir=~/.old", "--delay-updates", tree, "b.example@127.0.0.1:~/first").returncode == 0
+    assert shell(s, f"cd {SHARE}; cat .old/blog/index.php first/blog/index.php") == "first of blog/index.php\nthe second of blog/index.php\n"
+    assert "outside the site" in s.rsync("bob", "-a", tree, "b.example@127.0.0.1:/tmp/x").stderr
+    assert s.rsync("bob", "-a", tree, "b.example@127.0.0.1:../../tmp/x").returncode != 0
+    assert s.sftp("bob", f"put {tree}index.php /tmp/x").returncode != 0
+    # Only the top of the site has what the nodes keep.
+    shell(s, f"echo mine >{SHARE}/first/.mail")
+    assert s.rsync("bob", "-a", "b.example@127.0.0.1:~/first/", f"{tmp_path}/fetched").returncode == 0
+    assert (tmp_path / "fetched/.mail").exists()
+
+
+@needs_ssh
+@pytest.mark.parametrize("mode", [0o700, 0o755])
+def test_the_directory_of_the_site_keeps_its_mode_and_group(site, tmp_path, mode):
+    """From a folder of mode 700 the site responded with 403. From one of 755 it was open to other users."""
+    s, tree = site, make_tree(tmp_path, "first")
+    shell(s, f"chown 1002:33 {SHARE}; chmod 750 {SHARE}")
+    os.chown(tmp_path, 1002, 1002)
+    tmp_path.chmod(mode)
+    (tmp_path / "index.php").chmod(0o600)
+
+    def kept():
+        return shell(s, f"stat -c '%g %a' {SHARE}") == "33 750\n"
+    assert s.rsync("bob", "-a", tree, "b.example@127.0.0.1:.").returncode == 0 and kept()
+    assert shell(s, f"stat -c %a {SHARE}/index.php") == "600\n"
+    # Not only at the end of a connection.
+    with subprocess.Popen(["nsenter", "--net", "--mount", f"--target={s.main_pid()}", "sftp", "-b", "-", *s.options("bob"),
+                           "b.example@127.0.0.1"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as there:
+        there.stdin.write(f"chmod {mode:o} .\nmkdir after-{mode}\n")
+        there.stdin.flush()
+        wait_for("the mode is back", lambda: shell(s, f"ls -d {SHARE}/after-{mode}") and kept())
+
+
+@needs_ssh
+def test_a_cut_upload_does_not_shorten_the_older_file(site, tmp_path):
+    """The size of the fragment was reported for the older file, so curl fetched only so much of it, and exited with 0."""
+    s, older = site, tmp_path / "older"
+    older.write_bytes(os.urandom(2_900_000))
+    assert s.sftp("bob", f"put {older} big").returncode == 0
+    cut_off(s, ["sftp", "-b", "-", "-l", "500", *s.options("bob"), "b.example@127.0.0.1"], f"put {s.place}/large big",
+            lambda: arrived(s, "big.*") > 0)
+    fetched = s.in_network("curl", "-sS", "--insecure", "-u", "b.example:", "--key", f"{s.place}/bob", "-o", f"{tmp_path}/fetched",
+                           "sftp://127.0.0.1/~/big")
+    assert fetched.returncode == 0 and (tmp_path / "fetched").stat().st_size == 2_900_000, fetched.stderr
+    # To resume at that size would join the head of the older file to the tail of the new one.
+    assert s.sftp("bob", f"reput {s.place}/large big").returncode != 0
+    assert shell(s, f"cmp {older} {SHARE}/big 2>&1") == ""
+    assert s.sftp("bob", f"put {s.place}/large big").returncode == 0
+    assert shell(s, f"cmp {s.place}/large {SHARE}/big 2>&1") == ""

@@ -48,18 +48,19 @@ static void words(void **state)
 	}
 }
 
+static struct rsync_command rsync;
+
 static const char *rsync_of(const char *text, char joined[1024])
 {
-	static const char *const partial[] = {"-T=p", "-P=p"};
-	const char *argument[COMMAND_WORDS + COMMAND_OWN];
+	const struct rsync_site site = {"/srv/a", 33, false};
 	char line[512], *word[COMMAND_WORDS + 1];
 
 	snprintf(line, sizeof(line), "%s", text);
 	command_split(line, word);
-	const char *wrong = command_rsync(word, false, partial, argument);
+	const char *wrong = command_rsync(word, &site, &rsync);
 	joined[0] = '\0';
-	for (size_t i = 0; !wrong && argument[i]; i++)
-		strcat(strcat(joined, i ? " " : ""), argument[i]);
+	for (size_t i = 0; !wrong && rsync.argument[i]; i++)
+		strcat(strcat(joined, i ? " " : ""), rsync.argument[i]);
 	return wrong ? wrong : joined;
 }
 
@@ -69,12 +70,18 @@ static void rsync_as_a_server_only(void **state)
 
 	(void)state;
 	const char *run = rsync_of("rsync --server -a . x", joined);
-	assert_true(strstr(run, "rsync --server -T=p -P=p --filter=P /.sessions ") == run);
+	assert_true(strstr(run, "rsync --server --filter=P/ /srv/a/.sessions ") == run);
 	assert_string_equal(run + strlen(run) - 7, " -a . x");
 	run = rsync_of("rsync --server --sender --append . x", joined);
-	assert_true(strstr(run, "rsync --server --filter=H /.sessions ") == run);
-	assert_non_null(strstr(run, "--filter=H /.served-by --sender --append . x"));
+	assert_true(strstr(run, "rsync --server --filter=H/ /srv/a/.sessions ") == run);
+	assert_non_null(strstr(run, " --sender --append . x"));
 	assert_null(strstr(run, ".database"));
+	run = rsync_of("rsync --server --sender . ~ ~/x ~a/y ~ab ./~", joined);
+	assert_non_null(strstr(run, " . /srv/a /srv/a/x /srv/a/y ~ab ./~"));
+	assert_non_null(strstr(rsync_of("rsync --server . /srv/ab", joined), "outside the site"));
+	/* An option's value is not the dot. */
+	assert_non_null(
+		strstr(rsync_of("rsync --server --link-dest . --inplace . x", joined), "half a"));
 	/* Behind the dot are names. */
 	assert_non_null(
 		strstr(rsync_of("rsync --server -a . --inplace", joined), " -a . --inplace"));
@@ -90,16 +97,15 @@ static void rsync_as_a_server_only(void **state)
 /* For backups: there is nothing that such a key could send. */
 static void a_key_that_only_fetches(void **state)
 {
-	static const char *const partial[] = {"-T=p", "-P=p"};
-	const char *argument[COMMAND_WORDS + COMMAND_OWN];
+	const struct rsync_site site = {"/srv/a", 33, true};
 	char fetch[] = "rsync --server --sender -a . .", send[] = "rsync --server -a . .";
 	char *word[COMMAND_WORDS + 1];
 
 	(void)state;
 	command_split(fetch, word);
-	assert_null(command_rsync(word, true, partial, argument));
+	assert_null(command_rsync(word, &site, &rsync));
 	command_split(send, word);
-	assert_non_null(strstr(command_rsync(word, true, partial, argument), "changes none"));
+	assert_non_null(strstr(command_rsync(word, &site, &rsync), "changes none"));
 }
 
 /* ---- SFTP ---- */
@@ -280,6 +286,18 @@ static void what_is_not_whole_has_no_name(void **state)
 	assert_int_equal(rmdir(PARTIAL), 0);
 }
 
+/* Two connections sent the same file. The first to finish published the other's fragment. */
+static void another_upload_is_not_published(void **state)
+{
+	(void)state;
+	begin("file", ANEW, "first");
+	write_file("other", "seco");
+	assert_int_equal(rename("other", uploads.upload[0]->partial), 0);
+	ask(SFTP_CLOSE, "h1", 0);
+	answer(SFTP_STATUS, "", 0);
+	assert_true(seen.number == 4 && access("file", F_OK) < 0);
+}
+
 static void leaves_all_else_to_the_server(void **state)
 {
 	static const struct {
@@ -392,6 +410,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(has_its_name_when_it_is_closed, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(who_comes_again_goes_on, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_not_whole_has_no_name, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(another_upload_is_not_published, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(leaves_all_else_to_the_server, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(keeps_order_and_room, set_up, tear_down),
 	};
