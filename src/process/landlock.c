@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -26,12 +27,25 @@ struct path_beneath {
 #define FILE_WRITE   0x2ULL
 #define FILE_READ    0x4ULL
 #define FILE_LIST    0x8ULL
+#define FILE_REMOVE  0x20ULL
+#define FILE_MAKE    0x100ULL  /* a regular one */
 #define FILE_ALL     0x1fffULL /* ABI 1: also to remove, and to make any kind */
 #define MAKE_DEVICES 0x0840ULL /* character and block */
 #define FILE_REFER   0x2000ULL /* ABI 2: rename and link from one directory to another */
 #define FILE_CUT     0x4000ULL /* ABI 3: truncate */
 #define FILE_IOCTL   0x8000ULL /* ABI 5: ioctl of devices */
 #define OF_A_FILE    (FILE_EXECUTE | FILE_WRITE | FILE_READ | FILE_CUT | FILE_IOCTL)
+#define TO_WRITE     ((FILE_ALL & ~MAKE_DEVICES & ~FILE_EXECUTE) | FILE_REFER | FILE_CUT | FILE_IOCTL)
+
+/* Every right that this kernel knows is handled: what no rule allows is forbidden. */
+static int create_rules(uint64_t *handled)
+{
+	const int abi = (int)syscall(CREATE_RULESET, NULL, 0, VERSION);
+
+	*handled = FILE_ALL | (abi >= 2 ? FILE_REFER : 0) | (abi >= 3 ? FILE_CUT : 0) |
+		   (abi >= 5 ? FILE_IOCTL : 0);
+	return abi < 0 ? -1 : (int)syscall(CREATE_RULESET, handled, sizeof(*handled), 0);
+}
 
 static int allow_file(int rules, uint64_t handled, uint64_t access, int fd)
 {
@@ -62,8 +76,7 @@ static int allow_paths(int rules, uint64_t handled, const struct cage *cage, uin
 {
 	static const uint64_t access[] = {
 		[CAGE_READ] = FILE_READ | FILE_LIST,
-		[CAGE_WRITE] = (FILE_ALL & ~MAKE_DEVICES & ~FILE_EXECUTE) | FILE_REFER | FILE_CUT |
-			       FILE_IOCTL,
+		[CAGE_WRITE] = TO_WRITE,
 		[CAGE_EXECUTE] = FILE_EXECUTE | FILE_READ | FILE_LIST,
 	};
 
@@ -99,14 +112,9 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 		     const char *run_dir, uint32_t *index)
 {
 	const uint64_t program = FILE_EXECUTE | FILE_READ;
-	int abi = (int)syscall(CREATE_RULESET, NULL, 0, VERSION);
+	uint64_t handled;
+	const int rules = create_rules(&handled);
 
-	if (abi < 0)
-		return -1;
-	/* Every right that this kernel knows is handled: what no rule allows is forbidden. */
-	const uint64_t handled = FILE_ALL | (abi >= 2 ? FILE_REFER : 0) |
-				 (abi >= 3 ? FILE_CUT : 0) | (abi >= 5 ? FILE_IOCTL : 0);
-	int rules = (int)syscall(CREATE_RULESET, &handled, sizeof(handled), 0);
 	if (rules < 0)
 		return -1;
 	if (allow_paths(rules, handled, cage, index) == 0 &&
@@ -137,6 +145,55 @@ int landlock_read_only(void)
 	close(rules);
 	errno = error;
 	return -1;
+}
+
+static int allow_rules(int rules, uint64_t handled, const struct landlock_rule *rule, size_t count)
+{
+	static const uint64_t access[] = {
+		[LANDLOCK_READ] = FILE_READ | FILE_LIST | FILE_EXECUTE,
+		[LANDLOCK_RENAME] = FILE_READ | FILE_LIST | FILE_REMOVE | FILE_MAKE,
+		[LANDLOCK_WRITE] = TO_WRITE,
+	};
+
+	for (size_t i = 0; i < count; i++)
+		if (rule[i].path &&
+		    allow_path(rules, handled, access[rule[i].right], rule[i].path) < 0)
+			return -1;
+	return 0;
+}
+
+static int restrict_to_both(const struct landlock_rule *first, size_t first_count,
+			    const struct landlock_rule *second, size_t second_count)
+{
+	uint64_t handled;
+	const int rules = create_rules(&handled);
+
+	if (rules < 0)
+		return -1;
+	if (allow_rules(rules, handled, first, first_count) == 0 &&
+	    allow_rules(rules, handled, second, second_count) == 0 &&
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
+		return landlock_enter(rules);
+	const int error = errno;
+	close(rules);
+	errno = error;
+	return -1;
+}
+
+int landlock_restrict(const struct landlock_rule *rule, size_t count)
+{
+	return restrict_to_both(rule, count, NULL, 0);
+}
+
+int landlock_restrict_to_system(const struct landlock_rule *rule, size_t count)
+{
+	static const struct landlock_rule system[] = {
+		{"/usr", LANDLOCK_READ},       {"/lib", LANDLOCK_READ}, {"/lib64", LANDLOCK_READ},
+		{"/etc", LANDLOCK_READ},       {"/dev", LANDLOCK_READ}, {"/proc", LANDLOCK_READ},
+		{"/dev/null", LANDLOCK_WRITE},
+	};
+
+	return restrict_to_both(system, sizeof(system) / sizeof(system[0]), rule, count);
 }
 
 int landlock_enter(int rules)

@@ -9,6 +9,7 @@
 #ifndef SUPERVISOR_PROCESS_LANDLOCK_H
 #define SUPERVISOR_PROCESS_LANDLOCK_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #include "src/config/service.h"
@@ -25,6 +26,23 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 /* From here on this process and its children write to no file but /dev/null, make none and remove
  * none. 0, or -1 with errno. */
 int landlock_read_only(void);
+
+enum landlock_right {
+	LANDLOCK_READ,	 /* read and execute */
+	LANDLOCK_RENAME, /* read; rename and remove regular files. None is opened for writing */
+	LANDLOCK_WRITE,	 /* read, and what `paths-write` allows */
+};
+
+struct landlock_rule {
+	const char *path; /* NULL or missing: grants nothing */
+	enum landlock_right right;
+};
+
+/* From here on this process and its children reach only these paths, and only as far as they could
+ * before. Sets no_new_privs. 0, or -1 with errno. */
+int landlock_restrict(const struct landlock_rule *rule, size_t count);
+/* Likewise; programs, libraries, /etc, /dev and /proc stay readable too, and /dev/null writable. */
+int landlock_restrict_to_system(const struct landlock_rule *rule, size_t count);
 /* With no_new_privs set; closes the descriptor. 0, or -1 with errno. */
 int landlock_enter(int rules);
 
