@@ -1,224 +1,372 @@
 /*
- * Worker `@mail DIR`: gives the relay what the sites' pages have left in DIR/SHARE/.mail (mail.php
- * of the php nodes), of those shares that this node serves. What the relay does not take now stays
- * for three days; what it refuses, or is no message, is kept beside the others as NAME.refused.
+ * Worker `@mail DIR`: gives the relay what the pages have left in DIR/SITE/.mail, for the sites that
+ * this node serves.
+ *
+ * This process only decides whose turn it is, and keeps the limits. It reads nothing that a site or
+ * the relay wrote. A turn (queue.h) is a child that reaches one site's queue and no other file in
+ * DIR; curl (post.h) reaches none. A site has one turn at a time, so a slow one holds up only itself.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
-#include <time.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/mail/count.h"
 #include "services/mail/post.h"
+#include "services/mail/queue.h"
 #include "services/nfsd/serving.h"
 #include "services/share-files/served.h"
 #include "src/base/log.h"
-#include "src/config/mail.h"
+#include "src/base/loop.h"
+#include "src/config/config.h"
+#include "src/process/landlock.h"
+#include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
-#define FOLDER	".mail"
-#define WAITING ".mail" /* the end of a message's name */
-#define REFUSED ".refused"
-#define PASS_MS 5000
-#define AGAIN_S 300 /* between two tries for a message that waits, or for a relay that is away */
-#define KEPT_S	(3 * 24 * 3600)
-#define HOUR_S	3600
+#define TURNS_MAX    8	   /* at a time; each has one connection to the relay */
+#define PASS_MS	     5000  /* between two looks for changed queues */
+#define RESCAN_MS    60000 /* of a queue that has not changed, while messages wait */
+#define PAUSE_MIN_MS 10000
+#define SETTLED_S    2 /* a younger time of a folder may stay the same at its next change */
 
-/* What a site has sent in the present hour. */
-struct sent {
-	time_t hour;
-	uint32_t count;
-	bool told; /* that it is too much */
+struct site {
+	const struct cluster_share *config;
+	pid_t pid; /* of its turn; 0: none */
+	int pipe;  /* for that turn's report */
+	struct turn_report last;
+	struct timespec scanned;	    /* the folder's ctime at its last turn */
+	uint64_t due_ms;		    /* of its next turn; 0: when the folder changes */
+	uint64_t pause_ms, paused_until_ms; /* after a turn that failed */
+	struct mail_count count;
+	uint32_t deferred; /* by the relay, since deferred_ms */
+	uint64_t deferred_ms;
+	bool at_limit, count_lost;
 };
 
-struct office {
-	struct worker_context context;
-	struct node_identity identity;
-	const char *directory;
-	int signals;
-	struct sent sent[CLUSTER_SHARES_MAX];
-	time_t all_at;	  /* when those that wait were tried */
-	time_t looked_at; /* when the pass before this one began: what came since is new */
-	unsigned long taken, refused, waiting;
-	bool away; /* the relay */
+struct mailer {
+	const struct cluster *cluster;
+	char password[MAIL_PASSWORD_BYTES];
+	int root, signals;
+	uint64_t started_ms;
+	struct site site[CLUSTER_SHARES_MAX];
+	size_t next, running;
+	unsigned long taken, refused;
+	bool no_relay; /* by the latest attempt of any site */
+	char alarm[ALARM_BYTES];
 };
 
-/* The first line of an open message, which is at the next one then. */
-static bool read_recipient(int fd, char to[MAIL_ADDRESS_BYTES])
-{
-	ssize_t n = pread(fd, to, MAIL_ADDRESS_BYTES - 1, 0);
-	char *end = n > 0 ? memchr(to, '\n', (size_t)n) : NULL;
+/* ---- turns */
 
-	if (!end)
-		return false;
-	*end = '\0';
-	return mail_address_is_good(to) && lseek(fd, end + 1 - to, SEEK_SET) > 0;
+/* -1: it has none, or another node serves the site. */
+static int open_queue(const struct mailer *mailer, const struct site *site, struct stat *st)
+{
+	if (!serving_is(site->config->address->name, NULL))
+		return -1;
+	const int top = served_open(mailer->root, site->config->name, O_DIRECTORY);
+	if (top < 0)
+		return -1;
+	const int folder = served_open(top, QUEUE_FOLDER, O_DIRECTORY);
+	close(top);
+	if (folder < 0 || fstat(folder, st) == 0)
+		return folder;
+	close(folder);
+	return -1;
 }
 
-/* Whether it is a good time to try it: once at the beginning, then now and then. */
-static bool is_time_for(const struct office *office, const struct stat *st, time_t now)
+static _Noreturn void run_turn(const struct turn *turn, int folder, int report_pipe)
 {
-	return office->all_at == now || st->st_mtime >= office->looked_at;
+	const char *run = getenv("SUPERVISOR_RUN");
+	char marks[PATH_MAX]; /* for serving_is() */
+	const struct landlock_rule rules[] = {{".", LANDLOCK_RENAME},
+					      {marks, LANDLOCK_READ},
+					      {getenv(POST_CA_VARIABLE), LANDLOCK_READ}};
+
+	snprintf(marks, sizeof(marks), "%s/" CLUSTER_COPY, run ? run : "");
+	if (fchdir(folder) < 0 ||
+	    landlock_restrict_to_system(rules, sizeof(rules) / sizeof(rules[0])) < 0)
+		fatal("%s: restrict a process to " QUEUE_FOLDER, turn->site->name);
+	const struct turn_report report = queue_run(turn, folder);
+	_exit(write(report_pipe, &report, sizeof(report)) != sizeof(report));
 }
 
-static enum posted post(struct office *office, const struct cluster_share *share, int fd,
-			time_t age)
+/*
+ * What the relay defers does not count against the hourly limit, but no site may hammer the relay
+ * with it: after as many deferrals in five minutes its retries stop, after twice as many all stops.
+ */
+static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 {
-	char to[MAIL_ADDRESS_BYTES];
-	const struct post post = {.relay = &office->context.cluster->mail_relay,
-				  .password = office->identity.mail_password,
-				  .site = share->name,
-				  .from = share->mail_from,
-				  .to = to};
+	const uint32_t limit = site->config->mail_limit;
+	const uint64_t now_ms = loop_now_ms();
 
-	if (!read_recipient(fd, to)) {
-		log_warnx("%s: refused: no address in a message's first line", share->name);
-		return POST_REFUSED;
+	if (now_ms - site->deferred_ms >= QUEUE_RETRY_MS) {
+		site->deferred = 0;
+		site->deferred_ms = now_ms;
 	}
-	const enum posted result = post_send(&post, fd);
-	if (result == POSTED)
-		log_info("%s: to %s: taken", share->name, to);
-	else
-		log_warnx("%s: to %s: %s", share->name, to,
-			  result == POST_REFUSED ? "refused" : "not taken now");
-	if (result == POST_LATER && age > KEPT_S) {
-		log_warnx("%s: to %s: given up after three days", share->name, to);
-		return POST_REFUSED;
-	}
-	return result;
+	count_load(&site->count, mailer->root, site->config->name, time(NULL));
+	const bool paused = now_ms < site->paused_until_ms || site->deferred >= 2 * limit;
+	return (struct turn){.site = site->config,
+			     .relay = &mailer->cluster->mail_relay,
+			     .password = mailer->password,
+			     .attempts = paused ? 0 : count_left(&site->count, limit, time(NULL)),
+			     .retries = site->deferred < limit,
+			     .started_ms = mailer->started_ms,
+			     .stop = mailer->signals};
 }
 
-/* Whether the site may send one more in this hour. */
-static bool may_send(struct sent *sent, const struct cluster_share *share, time_t now)
+static void start_turn(struct mailer *mailer, struct site *site)
 {
-	if (now - sent->hour >= HOUR_S || now < sent->hour)
-		*sent = (struct sent){.hour = now};
-	if (sent->count < share->mail_limit)
-		return true;
-	if (!sent->told)
-		log_warnx("%s: its limit of %u an hour is reached: the others wait", share->name,
-			  share->mail_limit);
-	sent->told = true;
-	return false;
-}
-
-/* Whether an open message is to be tried now. */
-static bool may_try(struct office *office, size_t share, int fd, time_t now, struct stat *st)
-{
-	return fd >= 0 && !office->away && fstat(fd, st) == 0 && S_ISREG(st->st_mode) &&
-	       is_time_for(office, st, now) &&
-	       may_send(&office->sent[share], &office->context.cluster->share[share], now);
-}
-
-/* One message of an open folder. */
-static void look_at(struct office *office, size_t share, int folder, const char *name, time_t now)
-{
-	const int stem = (int)(strlen(name) - strlen(WAITING));
-	char refused[NAME_MAX + 1];
-	enum posted result = POST_LATER;
 	struct stat st;
-	int fd = served_open(folder, name, 0);
+	const int folder = open_queue(mailer, site, &st);
+	int ends[2];
 
-	if (may_try(office, share, fd, now, &st))
-		result =
-			post(office, &office->context.cluster->share[share], fd, now - st.st_mtime);
-	if (fd >= 0)
-		close(fd);
-	if (result == POSTED) {
-		unlinkat(folder, name, 0);
-		office->sent[share].count++;
-		office->taken++;
-	} else if (result == POST_REFUSED) {
-		snprintf(refused, sizeof(refused), "%.*s" REFUSED, stem, name);
-		if (renameat(folder, name, folder, refused) < 0)
-			unlinkat(folder, name, 0);
-		office->refused++;
-	} else {
-		office->away |= result == POST_NO_RELAY;
-		office->waiting++;
+	site->due_ms = 0;
+	if (folder < 0)
+		return;
+	site->scanned = st.st_ctime <= time(NULL) - SETTLED_S ? st.st_ctim : (struct timespec){0};
+	const struct turn turn = plan_turn(mailer, site);
+	if (pipe2(ends, O_CLOEXEC) < 0 || (site->pid = fork()) < 0)
+		fatal("%s: start a process", site->config->name);
+	if (site->pid == 0)
+		run_turn(&turn, folder, ends[1]);
+	close(folder);
+	close(ends[1]);
+	site->pipe = ends[0];
+	mailer->running++;
+}
+
+/* Round robin. */
+static void start_turns(struct mailer *mailer)
+{
+	const size_t count = mailer->cluster->share_count;
+
+	for (size_t i = 0; i < count && mailer->running < TURNS_MAX; i++) {
+		struct site *site = &mailer->site[mailer->next];
+		mailer->next = (mailer->next + 1) % count;
+		if (site->pid == 0 && site->due_ms > 0 && site->due_ms <= loop_now_ms())
+			start_turn(mailer, site);
 	}
 }
 
-static bool is_message(const char *name)
+/* What is refused counts too: a site must not spoil the relay's opinion of all others. */
+static void count_turn(struct mailer *mailer, struct site *site)
 {
-	const size_t length = strlen(name);
+	const struct turn_report *report = &site->last;
+	const struct cluster_share *config = site->config;
+	const bool was_at_limit = site->at_limit;
 
-	return length > strlen(WAITING) && strcmp(name + length - strlen(WAITING), WAITING) == 0;
+	mailer->taken += report->taken;
+	mailer->refused += report->refused;
+	site->deferred += report->deferred;
+	if (report->taken + report->refused > 0) {
+		count_add(&site->count, report->taken + report->refused, time(NULL));
+		site->count_lost = count_store(&site->count, mailer->root, config->name) < 0;
+		if (site->count_lost)
+			log_warn("write " COUNT_FOLDER "/%s", config->name);
+	}
+	site->at_limit = config->mail_limit > 0 && report->more &&
+			 count_left(&site->count, config->mail_limit, time(NULL)) == 0;
+	if (site->at_limit && !was_at_limit)
+		log_warnx("%s: its limit of %u an hour is reached: the others wait", config->name,
+			  config->mail_limit);
 }
 
-static void look_at_share(struct office *office, int root, size_t share, time_t now)
+static void finish_turn(struct mailer *mailer, struct site *site)
 {
-	const char *address = office->context.cluster->share[share].address->name;
+	struct turn_report *report = &site->last;
+	const bool had_failed = report->failed;
 
-	if (!serving_is(address, NULL))
-		return;
-	int fd = served_open(root, office->context.cluster->share[share].name, O_DIRECTORY);
-	int folder = fd < 0 ? -1 : served_open(fd, FOLDER, O_DIRECTORY);
-	if (fd >= 0)
-		close(fd);
-	DIR *dir = folder < 0 ? NULL : fdopendir(folder);
-	struct pollfd told = {.fd = office->signals, .events = POLLIN};
-	for (struct dirent *entry; dir && poll(&told, 1, 0) == 0 && (entry = readdir(dir));)
-		/* The address may leave meanwhile: the rest is for the next node to send. */
-		if (is_message(entry->d_name) && serving_is(address, NULL))
-			look_at(office, share, folder, entry->d_name, now);
-	if (dir)
-		closedir(dir);
-	else if (folder >= 0)
+	if (read(site->pipe, report, sizeof(*report)) != sizeof(*report))
+		*report = (struct turn_report){.failed = true};
+	close(site->pipe);
+	waitpid(site->pid, NULL, 0);
+	site->pid = 0;
+	mailer->running--;
+	count_turn(mailer, site);
+
+	const uint64_t now_ms = loop_now_ms();
+	const bool progress = report->taken + report->refused + report->deferred > 0;
+	if (report->responded || report->no_relay)
+		mailer->no_relay = report->no_relay;
+	if (report->responded)
+		site->pause_ms = 0;
+	if (report->no_relay || report->failed) {
+		site->pause_ms = MIN(MAX(2 * site->pause_ms, PAUSE_MIN_MS), QUEUE_RETRY_MS);
+		site->paused_until_ms = now_ms + site->pause_ms;
+	}
+	/* A turn in a pause has tried nothing. */
+	report->failed |= had_failed && report->more && !progress;
+	if (now_ms < site->paused_until_ms)
+		site->due_ms = site->paused_until_ms;
+	else if (report->waiting > 0)
+		site->due_ms = report->more && progress ? now_ms : now_ms + RESCAN_MS;
+}
+
+static void find_changed_queues(struct mailer *mailer)
+{
+	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
+		struct site *site = &mailer->site[i];
+		struct stat st;
+		if (site->pid > 0)
+			continue;
+		const int folder = open_queue(mailer, site, &st);
+		if (folder < 0) {
+			*site = (struct site){.config = site->config,
+					      .count = site->count,
+					      .deferred = site->deferred,
+					      .deferred_ms = site->deferred_ms};
+			continue;
+		}
 		close(folder);
+		if (st.st_ctime != site->scanned.tv_sec ||
+		    st.st_ctim.tv_nsec != site->scanned.tv_nsec)
+			site->due_ms = loop_now_ms();
+	}
 }
 
-static void look_at_all(struct office *office)
-{
-	const time_t now = time(NULL);
-	const bool was_away = office->away;
-	int root = served_open(AT_FDCWD, office->directory, O_DIRECTORY);
+/* ---- what operators see */
 
-	if (root < 0) {
-		log_warn("open %s", office->directory);
-		return;
+static void add_alarm(char alarm[ALARM_BYTES], const char *site, const char *text)
+{
+	const size_t used = strlen(alarm);
+
+	snprintf(alarm + used, ALARM_BYTES - used, "%s%s%s", used > 0 ? "; " : "mail: ", site,
+		 text);
+}
+
+static void send_status(struct mailer *mailer)
+{
+	char alarm[ALARM_BYTES] = "";
+	unsigned long waiting = 0;
+
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		waiting += mailer->site[i].last.waiting;
+	mailer->no_relay &= waiting > 0;
+	if (mailer->no_relay)
+		add_alarm(alarm, "", "the relay does not take it");
+	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
+		const struct site *site = &mailer->site[i];
+		if (site->at_limit)
+			add_alarm(alarm, site->config->name, " is at its hourly limit");
+		if (site->last.overfull)
+			add_alarm(alarm, site->config->name,
+				  " has too many files in " QUEUE_FOLDER);
+		if (site->last.failed || site->count_lost)
+			add_alarm(alarm, site->config->name, " has a file error, see the log");
 	}
-	if (now - office->all_at >= AGAIN_S || now < office->all_at) {
-		office->all_at = now;
-		office->away = false;
-	}
-	office->waiting = 0;
-	for (size_t i = 0; i < office->context.cluster->share_count; i++)
-		look_at_share(office, root, i, now);
-	close(root);
-	office->looked_at = now;
-	worker_status("%lu taken, %lu refused, %lu wait%s", office->taken, office->refused,
-		      office->waiting, office->away ? ": the relay does not take them" : "");
-	if (office->away != was_away)
-		worker_alarm(office->away ? "mail: the relay does not take it" : "", false);
+	if (strcmp(alarm, mailer->alarm) != 0)
+		worker_alarm(alarm, false);
+	memcpy(mailer->alarm, alarm, sizeof(alarm));
+	worker_status("%lu taken, %lu refused, %lu wait%s", mailer->taken, mailer->refused, waiting,
+		      mailer->no_relay ? ": the relay does not take them" : "");
+}
+
+/* ---- the main loop */
+
+/* Until a turn ends, or that time. False: the service is to stop. */
+static bool await_turns(struct mailer *mailer, uint64_t until_ms)
+{
+	const size_t count = mailer->cluster->share_count;
+	const uint64_t now_ms = loop_now_ms();
+	struct pollfd wait[CLUSTER_SHARES_MAX + 1];
+
+	for (size_t i = 0; i < count; i++)
+		wait[i] =
+			(struct pollfd){mailer->site[i].pid ? mailer->site[i].pipe : -1, POLLIN, 0};
+	wait[count] = (struct pollfd){mailer->signals, POLLIN, 0};
+	poll(wait, count + 1, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
+	for (size_t i = 0; i < count; i++)
+		if (wait[i].revents)
+			finish_turn(mailer, &mailer->site[i]);
+	return worker_order(mailer->signals) != WORKER_STOP;
+}
+
+static void run(struct mailer *mailer)
+{
+	uint64_t pass_ms = 0;
+
+	do {
+		if (loop_now_ms() >= pass_ms) {
+			find_changed_queues(mailer);
+			pass_ms = loop_now_ms() + PASS_MS;
+		}
+		start_turns(mailer);
+		send_status(mailer);
+	} while (await_turns(mailer, pass_ms));
+
+	/* Each finishes its present message, which would else be sent twice. */
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		if (mailer->site[i].pid > 0)
+			kill(mailer->site[i].pid, SIGTERM);
+	while (mailer->running > 0)
+		await_turns(mailer, loop_now_ms() + PASS_MS);
+}
+
+/* A service file that does not pass the password has to allow reading node.conf. */
+static void load_password(struct mailer *mailer)
+{
+	const char *given = getenv("MAIL_PASSWORD");
+	struct node_identity identity = {0};
+
+	if (!given && mailer->cluster->mail_relay.user)
+		worker_load_identity(&identity);
+	snprintf(mailer->password, sizeof(mailer->password), "%s",
+		 given ? given : identity.mail_password);
+	explicit_bzero(&identity, sizeof(identity));
+	unsetenv("MAIL_PASSWORD");
+}
+
+/* Of the service file's right to write in `directory`, only what turns and counts need is kept. */
+static int open_root(const char *directory)
+{
+	char counts[PATH_MAX];
+	const struct landlock_rule rules[] = {{"/", LANDLOCK_READ},
+					      {"/dev/null", LANDLOCK_WRITE},
+					      {directory, LANDLOCK_RENAME},
+					      {counts, LANDLOCK_WRITE}};
+	const int root = served_open(AT_FDCWD, directory, O_DIRECTORY);
+
+	if (root < 0)
+		fatal("open %s", directory);
+	snprintf(counts, sizeof(counts), "%s/" COUNT_FOLDER, directory);
+	if (mkdir(counts, 0700) < 0 && errno != EEXIST)
+		log_warn("make %s", counts);
+	if (landlock_restrict(rules, sizeof(rules) / sizeof(rules[0])) < 0)
+		fatal("give up writing in %s", directory);
+	return root;
 }
 
 int mail_worker(int argc, char **argv)
 {
-	static struct office office;
+	static struct mailer mailer;
+	struct worker_context context;
 
 	if (argc != 2 || argv[1][0] != '/') {
 		log_warnx("expected DIRECTORY");
 		return 2;
 	}
-	worker_load(&office.context);
-	if (!office.context.cluster->mail_relay.url) {
+	worker_load(&context);
+	mailer.cluster = context.cluster;
+	if (!mailer.cluster->mail_relay.url) {
 		log_warnx("found no mail-relay in cluster.conf, expected one");
 		return 1;
 	}
-	if (office.context.cluster->mail_relay.user)
-		worker_load_identity(&office.identity);
-	office.directory = argv[1];
-	office.signals = worker_stop_signals();
-	struct pollfd told = {.fd = office.signals, .events = POLLIN};
-	do
-		look_at_all(&office);
-	while (poll(&told, 1, PASS_MS) == 0);
+	load_password(&mailer);
+	mailer.root = open_root(argv[1]);
+	mailer.started_ms = queue_now_ms();
+	mailer.signals = worker_stop_signals();
+	if (mailer.signals < 0)
+		return 1;
+	signal(SIGPIPE, SIG_IGN);
+	for (size_t i = 0; i < mailer.cluster->share_count; i++)
+		mailer.site[i].config = &mailer.cluster->share[i];
+	run(&mailer);
 	return 0;
 }

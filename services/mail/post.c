@@ -1,19 +1,22 @@
 #include "services/mail/post.h"
 
-#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/process/landlock.h"
 
 #define CURL	   "/usr/bin/curl"
 #define SETTINGS   "/dev/fd/3"
 #define TEXT_BYTES 8192 /* fits a pipe that nobody reads yet */
 
 /* Exit codes of curl(1). */
-enum { CURL_SEND_ERROR = 55, CURL_RECEIVE_ERROR = 56 };
+enum { CURL_WEIRD_REPLY = 8, CURL_SEND_ERROR = 55, CURL_RECEIVE_ERROR = 56 };
 
 static void quoted(FILE *to, const char *text)
 {
@@ -39,71 +42,142 @@ void post_settings(const struct post *post, FILE *to)
 	/* A password goes to nobody who cannot prove his name. */
 	fputs(post->relay->user ? "ssl-reqd\n" : "ssl\n", to);
 	fputs("upload-file = \"-\"\ncrlf\nshow-error\nconnect-timeout = 20\n"
-	      "max-time = 600\nwrite-out = \"%{response_code}\"\n",
+	      "max-time = 600\nwrite-out = \"%{response_code} %{size_upload}\"\n",
 	      to);
 }
 
-enum posted post_result(int exit_code, int answer)
+enum posted post_result(int exit_code, int response, bool text_sent)
 {
+	/* curl ends with 8 for a refusal after the text, but also for one in place of the greeting. */
+	const bool about_message = exit_code == CURL_SEND_ERROR ||
+				   exit_code == CURL_RECEIVE_ERROR ||
+				   (exit_code == CURL_WEIRD_REPLY && text_sent);
+
 	if (exit_code == 0)
 		return POSTED;
-	/* It spoke with us, and said no to this message. */
-	if (exit_code == CURL_SEND_ERROR || exit_code == CURL_RECEIVE_ERROR) {
-		if (answer >= 500 && answer < 600)
-			return POST_REFUSED;
-		if (answer >= 400 && answer != 421)
-			return POST_LATER;
-	}
-	return POST_NO_RELAY;
+	/* 421: the relay shuts down. 530: it wants a login or TLS. */
+	if (!about_message || response < 400 || response > 599 || response == 421 ||
+	    response == 530)
+		return POST_NO_RELAY;
+	return response >= 500 ? POST_REFUSED : POST_LATER;
 }
 
-static void run_child(int message, int settings, int answer)
+size_t post_clean(char *text, size_t length, bool *after_cr)
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i < length; i++) {
+		const char c = text[i];
+		if (c == '\r')
+			text[used++] = '\n';
+		else if (c != '\0' && (c != '\n' || !*after_cr))
+			text[used++] = c;
+		*after_cr = c == '\r';
+	}
+	return used;
+}
+
+/* curl parses what the relay sends, so it gets no capability and no file of any site. */
+static int confine_curl(void)
+{
+	const struct landlock_rule trusted = {getenv(POST_CA_VARIABLE), LANDLOCK_READ};
+
+	/* Without its parent it would take a part of a message for the whole. */
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0 || chdir("/") < 0 ||
+	    landlock_restrict_to_system(&trusted, 1) < 0)
+		return -1;
+	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+}
+
+static void run_curl(int message, int settings, int output)
 {
 	static char *const argument[] = {CURL, "-q", "-K", SETTINGS, NULL};
 
 	/* They may be each other's numbers. */
-	const int from = dup(message), told = dup(settings), to = dup(answer);
-	if (dup2(from, 0) == 0 && dup2(to, 1) == 1 && dup2(told, 3) == 3)
+	const int from = fcntl(message, F_DUPFD_CLOEXEC, 4);
+	const int told = fcntl(settings, F_DUPFD_CLOEXEC, 4);
+	const int to = fcntl(output, F_DUPFD_CLOEXEC, 4);
+	if (dup2(from, 0) == 0 && dup2(to, 1) == 1 && dup2(told, 3) == 3 && confine_curl() == 0)
 		execv(CURL, argument);
 	log_warn("run " CURL);
 	_exit(127);
 }
 
-static int write_settings(const struct post *post, int fd)
+/* A pipe that holds the settings; -1 with errno. */
+static int open_settings(const struct post *post)
 {
 	char text[TEXT_BYTES];
 	FILE *to = fmemopen(text, sizeof(text), "w");
+	int ends[2];
 
 	if (!to)
 		return -1;
 	post_settings(post, to);
 	const long length = ftell(to);
-	const bool whole = fclose(to) == 0 && length < (long)sizeof(text) - 1;
-	const ssize_t written = whole ? write(fd, text, (size_t)length) : -1;
-	explicit_bzero(text, sizeof(text));
-	return written == length ? 0 : -1;
+	if (fclose(to) != 0 || length >= (long)sizeof(text) - 1 || pipe2(ends, O_CLOEXEC) < 0)
+		return -1;
+	const bool whole = write(ends[1], text, (size_t)length) == length;
+	close(ends[1]);
+	if (!whole)
+		close(ends[0]);
+	return whole ? ends[0] : -1;
 }
 
-enum posted post_send(const struct post *post, int message)
+/* False: the file could not be read to that length. A curl that stops reading says why itself. */
+static bool feed(int message, size_t length, int to)
 {
-	int told[2], answer[2], status = 0;
-	char text[16] = "";
+	static char text[65536];
+	bool after_cr = false;
 
-	if (pipe(told) < 0 || pipe(answer) < 0 || write_settings(post, told[1]) < 0) {
-		log_warn("mail: pipe");
-		return POST_NO_RELAY;
+	while (length > 0) {
+		const ssize_t n =
+			read(message, text, length < sizeof(text) ? length : sizeof(text));
+		if (n <= 0)
+			return false;
+		length -= (size_t)n;
+		const size_t clean = post_clean(text, (size_t)n, &after_cr);
+		if (write(to, text, clean) != (ssize_t)clean)
+			break;
 	}
-	close(told[1]);
-	const pid_t pid = fork();
-	if (pid == 0)
-		run_child(message, told[0], answer[1]);
-	close(told[0]);
-	close(answer[1]);
-	ssize_t n = read(answer[0], text, sizeof(text) - 1);
+	return true;
+}
+
+static enum posted await_curl(pid_t pid, int output)
+{
+	char text[64], *size;
+	int status = 0;
+	const ssize_t n = read(output, text, sizeof(text) - 1);
+
 	text[n > 0 ? n : 0] = '\0';
-	close(answer[0]);
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return pid > 0 && WIFEXITED(status) ? post_result(WEXITSTATUS(status), atoi(text))
-					    : POST_NO_RELAY;
+	if (waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
+		return POST_NO_RELAY;
+	const long response = strtol(text, &size, 10);
+	const enum posted result =
+		post_result(WEXITSTATUS(status), (int)response, strtol(size, NULL, 10) > 0);
+	if (result != POSTED && response >= 400)
+		log_warnx("the relay responded with %ld", response);
+	return result;
+}
+
+enum posted post_send(const struct post *post, int message, size_t length)
+{
+	const int settings = open_settings(post);
+	int text[2], output[2];
+	pid_t pid = -1;
+
+	if (settings < 0 || pipe2(text, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
+	    (pid = fork()) < 0)
+		fatal("%s: start " CURL, post->site);
+	if (pid == 0)
+		run_curl(text[0], settings, output[1]);
+	close(settings);
+	close(text[0]);
+	close(output[1]);
+	const bool whole = feed(message, length, text[1]);
+	if (!whole)
+		kill(pid, SIGKILL);
+	close(text[1]);
+	const enum posted result = await_curl(pid, output[0]);
+	close(output[0]);
+	return whole ? result : POST_LATER;
 }

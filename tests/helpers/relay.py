@@ -1,8 +1,10 @@
 """A mail relay for tests: Debian's aiosmtpd, with TLS and a password. relay.py PORT [CERTIFICATE KEY] DIRECTORY; without these for anybody.
 
 Each message that it takes becomes a file in the directory: from, to, then the message. `nobody@…` is refused for good, `busy@…` for now.
+After the text, `spam@…` is refused for good, `full@…` for now, `cut@…` loses the connection, and `slow@…` gets no response.
 """
 
+import asyncio
 import json
 import os
 import ssl
@@ -25,7 +27,14 @@ class Relay:
         envelope.rcpt_tos.append(address)
         return "250 OK"
 
-    async def handle_DATA(self, _server, session, envelope):  # noqa: N802
+    async def handle_DATA(self, server, session, envelope):  # noqa: N802
+        name = envelope.rcpt_tos[0].partition("@")[0]
+        if name == "cut":
+            server.transport.abort()
+        if name in ("cut", "slow"):
+            await asyncio.Event().wait()
+        if name in ("spam", "full"):
+            return "554 5.7.1 looks like spam" if name == "spam" else "452 no room"
         found = {"from": envelope.mail_from, "to": envelope.rcpt_tos, "site": session.host_name, "sealed": session.ssl is not None,
                  "text": envelope.content.decode()}
         path = os.path.join(self.directory, f"{time.monotonic_ns()}")
@@ -47,7 +56,7 @@ def main():
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(*pair)
         options = {"tls_context": tls, "require_starttls": True, "auth_required": True, "authenticator": authenticator}
-    controller = Controller(Relay(directory), hostname="127.0.0.1", port=int(port), **options)
+    controller = Controller(Relay(directory), hostname="127.0.0.1", port=int(port), ready_timeout=120, **options)
     controller.start()
     while True:
         time.sleep(1000)

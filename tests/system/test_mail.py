@@ -1,9 +1,11 @@
 """What a site's pages send: from PHP's mail() in its cage, by the share, to a real relay with TLS and a password; no machines."""
 
+import contextlib
 import fcntl
 import importlib.util
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -11,6 +13,7 @@ import sys
 import pytest
 
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
+from outside import has_secret_key, intruder_got, put_intruder, whole_log  # noqa: E402
 from supervised import SANITIZED, TOP, wait_for  # noqa: E402
 from test_https import change_cluster, of, own_pair  # noqa: E402
 from test_sandbox import NOTHING, Site, needs_web, pytestmark, shipped  # noqa: E402, F401
@@ -37,19 +40,34 @@ def serve(s, address):
     return mark
 
 
+@contextlib.contextmanager
+def relay(s, *arguments):
+    with subprocess.Popen(["nsenter", "--net", f"--target={s.main_pid()}", sys.executable, f"{TOP}/tests/helpers/relay.py", "2525",
+                           *arguments]) as process:
+        try:
+            wait_for("the relay", lambda: "2525" in s.in_network("ss", "-tln").stdout)
+            yield
+        finally:
+            process.kill()
+
+
 @needs_web
 @needs_relay
 def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
     chain, key = own_pair(tmp_path, "localhost")
     arrived = tmp_path / "arrived"
     arrived.mkdir()
+    trusted = tmp_path / "trusted"  # mounted where curl, which is not root, finds it
+    trusted.mkdir()
+    shutil.copy(chain, trusted / "ca-certificates.crt")
     # On the nodes these are two: what the page's node leaves in the share a data node has on its disk.
-    post = of("mail", "mail").replace("/data", "/srv").replace("paths-read = ", f"environment = CURL_CA_BUNDLE={chain}\npaths-read = /tmp ")
+    post = of("mail", "mail").replace("/data", "/srv")
     services = {"lighttpd": shipped("lighttpd"), "php-cgi@": shipped("php-cgi@"), "network": NOTHING, "access-log@": NOTHING,
                 "https": NOTHING, "share-dirs": NOTHING, "mail": post}
     site = Site(services, "log lighttpd php-cgi@%{shares} %{mail}",
                 {"srv/b.example/page.php": PAGE, "srv/a.example/page.php": TWO,
                  "srv/b.example/.served-by": "data2\n"})  # a backup brought an old one
+    site.prefix += ["/bin/sh", "-ec", f'mount --bind {trusted} /etc/ssl/certs; exec "$@"', "sh"]
     change_cluster(site, top="mail-relay = localhost:2525 me@relay.example", a="mail = 1", b="mail-from = web@b.example")
     with open(os.path.join(site.config, "node.conf"), "a", encoding="utf-8") as file:
         file.write("mail-password = se\"cret\n")
@@ -70,15 +88,9 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
         wait_for("its word", lambda: s.status("mail")["why"] == "0 taken, 0 refused, 7 wait: the relay does not take them")
         assert folder() == ["mail"] * 5
 
-        relay = subprocess.Popen(["nsenter", "--net", f"--target={s.main_pid()}", sys.executable, f"{TOP}/tests/helpers/relay.py", "2525",
-                                  chain, key, arrived])
-        try:
-            wait_for("the relay", lambda: "2525" in s.in_network("ss", "-tln").stdout)
+        with relay(s, chain, key, arrived):
             s.ctl("restart", "mail")  # or it tries again after five minutes
             wait_for("its word", lambda: s.status("mail")["why"] == "4 taken, 1 refused, 2 wait")
-        finally:
-            relay.kill()
-            relay.wait()
         assert folder() == ["mail", "refused"]
         serving.close()
         got = messages()
@@ -91,3 +103,118 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
         assert body == "Twelve boxes\r\n.\r\nÄ\r\n"
         assert "Subject: Order Bcc: forged@x.example\r\n" in head and "Reply-To: Anna <anna@x.example>" in head
         assert "From: web@b.example" in head and "hidden" not in head and head.count("Message-ID: <") == 1
+
+
+def data_node(queues, service=None, top="mail-relay = 127.0.0.1:2525", **lines):
+    """Only the service. `queues`: for "a" and "b", the recipients of the messages that wait, in order."""
+    files = {f"srv/{site}.example/.mail/{number:03}.mail": f"{to}@x.example\nSubject: s\n\ntext\n"
+             for site, recipients in queues.items() for number, to in enumerate(recipients)}
+    s = Site({"share-dirs": NOTHING, "mail": (service or of("mail", "mail")).replace("/data", "/srv")}, "log %{mail}",
+             {"srv/b.example/index.php": "secret@x.example\nSubject: s\n\nthe password\n", **files})
+    change_cluster(s, top=top, **lines)
+    with open(os.path.join(s.config, "node.conf"), "a", encoding="utf-8") as file:
+        file.write("mail-password = secret\n")
+    return s
+
+
+def delivered(directory):
+    """In order, by the recipient's name."""
+    mails = (json.loads(path.read_text("utf-8")) for path in sorted(directory.glob("*.json")))
+    return [(mail["to"][0].partition("@")[0], mail["text"]) for mail in mails]
+
+
+def await_status(s, text):
+    wait_for(f"the status '{text}'", lambda: s.status("mail")["why"] == text)
+
+
+def shell(s, script):
+    done = s.in_network("sh", "-ec", script)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+@needs_relay
+def test_no_message_holds_up_another_site(tmp_path):
+    """One that the relay refused after its text was once taken for a relay that is away, for all sites and for ever."""
+    with data_node({"a": ["spam", "full", "cut", "own", "slow"], "b": ["first"]}) as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("the site's own good message", lambda: len(delivered(tmp_path)) == 2)
+            wait_for("the relay to hang", lambda: "004.try" in shell(s, "ls /srv/a.example/.mail"))
+            shell(s, r"cd /srv/b.example/.mail; printf 'second@x.example\n\ntext\n' >new; mv new 1.mail")
+            wait_for("the neighbour's next message", lambda: len(delivered(tmp_path)) == 3)
+        assert sorted(to for to, _ in delivered(tmp_path)) == ["first", "own", "second"]
+        assert [name.rpartition(".")[2] for name in shell(s, "ls /srv/a.example/.mail").split()] == ["refused", "mail", "mail", "mail"]
+        assert "the relay responded with 554" in whole_log(s, "mail")
+
+
+@needs_relay
+def test_nothing_in_a_queue_misleads_the_service(tmp_path):
+    """It has more rights than the site that fills the folder."""
+    with data_node({"a": ["last"]}) as s, relay(s, tmp_path):
+        shell(s, r"""cd /srv/b.example; mkdir sent; cp index.php sent/1.mail; ln -s sent .mail
+            cd /srv/a.example/.mail; mv 000.mail 9.mail
+            ln -s /srv/b.example/index.php 1.mail; ln /srv/b.example/index.php 2.mail; mkfifo 3.mail; mkdir 4.mail
+            echo huge@x.example >5.mail; truncate -s 1T 5.mail
+            printf 'x@x.example>\nurl = "file:///srv/b.example/planted"\n' >6.mail; ln -s /srv/b.example/index.php 6.refused
+            : >7.mail; mkdir -p 7.refused/x
+            printf 'dots@x.example\n\none\r.\rMAIL FROM:<b@b.example>\n\0.\n' >8.mail""")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "2 taken, 4 refused, 0 wait")
+        assert delivered(tmp_path) == [("dots", "\r\none\r\n.\r\nMAIL FROM:<b@b.example>\r\n.\r\n"), ("last", "Subject: s\r\n\r\ntext\r\n")]
+        assert shell(s, "cd /srv/b.example; ls sent; tail -n1 index.php") == "1.mail\nthe password\n"
+        assert "to huge@x.example: refused: larger than 64 MiB" in whole_log(s, "mail")
+
+
+@needs_relay
+def test_the_hourly_limit_outlasts_the_process(tmp_path):
+    """Any site's change restarts the service. After a takeover it is another process too, with the same disk."""
+    with data_node({"a": ["nobody", "one", "two", "three"], "b": ["busy"] * 30}, a="mail = 2", b="mail = 3") as s, relay(s, tmp_path):
+        before = s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 1 refused, 32 wait")
+            assert "mail: a.example is at its hourly limit" in s.ctl("why").stdout
+            # What the relay defers is no way to hammer it either.
+            wait_for("the other site's attempts", lambda: whole_log(s, "mail").count("to busy@") >= 6)
+            assert whole_log(s, "mail").count("to busy@") == 6
+            change_cluster(s, b="mail-from = web@b.example")
+            assert s.ctl("reload").returncode == 0
+            wait_for("a new process", lambda: s.status("mail")["starts"] > before["starts"])
+            await_status(s, "0 taken, 0 refused, 32 wait")
+            assert "mail: a.example is at its hourly limit" in s.ctl("why").stdout
+        assert [to for to, _ in delivered(tmp_path)] == ["one"]
+
+
+@needs_relay
+def test_a_relay_that_takes_curl_over_gets_no_file_and_no_key(tmp_path):
+    s = data_node({"a": ["one"]}, top="mail-relay = 127.0.0.1:2525 me")
+    put_intruder(s, tmp_path, "/usr/bin/curl")
+    with s:
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            assert intruder_got(s, "mail") == ["libraries"]
+        assert not has_secret_key(s, "mail")
+
+
+EARLIER_SERVICE = """start = @mail /data
+capabilities = dac_override
+paths-read = /data /run /usr /lib /lib64 /etc /dev /proc /tmp
+paths-write = /data /dev/null
+paths-execute = /usr/bin/curl /usr/lib /lib /lib64
+seccomp = ~@never ~@module ~@set-clock ~bpf ~@mount ~@ownership ~@host-name
+"""
+
+
+@needs_relay
+def test_an_operators_copy_of_an_earlier_service_file_works(tmp_path):
+    """It runs as root, does not pass the password, and names an authority of its own."""
+    chain, key = own_pair(tmp_path, "localhost")
+    s = data_node({"a": ["one"]}, f"{EARLIER_SERVICE}environment = CURL_CA_BUNDLE={chain}\n", "mail-relay = localhost:2525 me@relay.example")
+    path = pathlib.Path(s.config, "node.conf")
+    path.write_text(path.read_text("utf-8").replace("= secret\n", '= se"cret\n'), "utf-8")
+    with s, relay(s, chain, key, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 0 wait")
+        assert not has_secret_key(s, "mail")

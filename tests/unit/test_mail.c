@@ -6,13 +6,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/eventfd.h>
 
 #include <cmocka.h>
 
 /* A relay that takes everything, until the address of the share leaves. */
 #define post_send take
-#include "services/mail/mail.c"
+#include "services/mail/count.h"
+#include "services/mail/queue.c"
 #include "src/base/arena.h"
 #include "src/config/mail.h"
 
@@ -32,20 +32,66 @@ static void its_settings(void **state)
 				  "user = \"a\\\"b\\\\c:d:\\\"e\"\nssl-reqd\n"
 				  "upload-file = \"-\"\ncrlf\nshow-error\n"
 				  "connect-timeout = 20\nmax-time = 600\n"
-				  "write-out = \"%{response_code}\"\n");
+				  "write-out = \"%{response_code} %{size_upload}\"\n");
 }
 
 static void what_becomes_of_it(void **state)
 {
 	(void)state;
-	assert_int_equal(post_result(0, 250), POSTED);
-	assert_int_equal(post_result(55, 550), POST_REFUSED);  /* no such recipient */
-	assert_int_equal(post_result(55, 451), POST_LATER);    /* greylisted */
-	assert_int_equal(post_result(55, 421), POST_NO_RELAY); /* it goes off */
-	assert_int_equal(post_result(7, 0), POST_NO_RELAY);    /* nobody listens */
-	assert_int_equal(post_result(67, 535), POST_NO_RELAY); /* the password */
-	assert_int_equal(post_result(60, 220), POST_NO_RELAY); /* its certificate */
-	assert_int_equal(post_result(127, 0), POST_NO_RELAY);  /* no curl */
+	assert_int_equal(post_result(0, 250, true), POSTED);
+	assert_int_equal(post_result(55, 550, false), POST_REFUSED);  /* no such recipient */
+	assert_int_equal(post_result(55, 451, false), POST_LATER);    /* greylisted */
+	assert_int_equal(post_result(55, 421, false), POST_NO_RELAY); /* it goes off */
+	assert_int_equal(post_result(7, 0, false), POST_NO_RELAY);    /* nobody listens */
+	assert_int_equal(post_result(67, 535, false), POST_NO_RELAY); /* the password */
+	assert_int_equal(post_result(60, 220, false), POST_NO_RELAY); /* its certificate */
+	assert_int_equal(post_result(127, 0, false), POST_NO_RELAY);  /* no curl */
+	assert_int_equal(post_result(55, 530, false), POST_NO_RELAY); /* it wants a login */
+	assert_int_equal(post_result(8, 554, false), POST_NO_RELAY);  /* in place of a greeting */
+	assert_int_equal(post_result(8, 554, true), POST_REFUSED);    /* a spam filter */
+	assert_int_equal(post_result(8, 452, true), POST_LATER);
+}
+
+/* The file is read in pieces, which may end between CR and LF. */
+static void only_lf_ends_a_line(void **state)
+{
+	char first[] = "a\r.\rb\n\0.\r\nc\r", second[] = "\n\n";
+	bool after_cr = false;
+
+	(void)state;
+	first[post_clean(first, sizeof(first) - 1, &after_cr)] = '\0';
+	assert_string_equal(first, "a\n.\nb\n.\nc\n");
+	assert_int_equal(post_clean(second, 2, &after_cr), 1);
+}
+
+static void an_hour_begins_with_its_first_message(void **state)
+{
+	const time_t start = 1800000000;
+	struct mail_count count = {0};
+
+	(void)state;
+	count_add(&count, 2, start);
+	count_add(&count, 1, start + 3000);
+	assert_int_equal(count_left(&count, 5, start + 3599), 2);
+	assert_int_equal(count_left(&count, 2, start + 3599), 0); /* the limit was lowered */
+	assert_int_equal(count_left(&count, 5, start - 2), 2);	  /* the other node's clock */
+	assert_int_equal(count_left(&count, 5, start + 3600), 5);
+	assert_int_equal(count_left(&count, 5, start - 86400), 5);
+}
+
+static void a_message_is_tried_again_after_five_minutes_or_a_restart(void **state)
+{
+	struct turn turn = {.retries = true, .started_ms = 1000000};
+
+	(void)state;
+	assert_true(is_due(&turn, 999999, 1000001));
+	assert_false(is_due(&turn, 1000001, 1300000));
+	assert_true(is_due(&turn, 1000001, 1300001));
+	assert_false(is_due(&turn, 500000, 500001)); /* the clock was set back */
+	assert_true(is_due(&turn, 9000000, 1000001));
+	turn.retries = false;
+	assert_false(is_due(&turn, 1000001, 1300001));
+	assert_true(is_due(&turn, 0, 1000001));
 }
 
 static void addresses(void **state)
@@ -99,8 +145,9 @@ static void relays(void **state)
 
 #define MARK "cluster/serving@nfs-a"
 
-enum posted take(const struct post *post, int message)
+enum posted take(const struct post *post, int message, size_t length)
 {
+	(void)length;
 	(void)post;
 	(void)message;
 	return unlink(MARK) < 0 ? POST_LATER : POSTED;
@@ -119,10 +166,8 @@ static void put(const char *path, const char *text)
 static void an_address_leaves_while_messages_are_sent(void **state)
 {
 	static const struct cluster_address address = {.name = "nfs-a"};
-	static struct cluster cluster = {
-		.share_count = 1,
-		.share = {{.name = "a.example", .address = &address, .mail_limit = 9}}};
-	static struct office office = {.context.cluster = &cluster, .directory = "."};
+	static const struct cluster_share site = {.name = "a.example", .address = &address};
+	const struct turn turn = {.site = &site, .attempts = 9, .stop = -1};
 	char root[] = "/tmp/test-mail-XXXXXX", command[64];
 
 	(void)state;
@@ -132,16 +177,14 @@ static void an_address_leaves_while_messages_are_sent(void **state)
 	assert_int_equal(mkdir("cluster", 0755) | mkdir("a.example", 0755) |
 				 mkdir("a.example/.mail", 0755),
 			 0);
-	put("a.example/.mail/1.mail", "x@y.example\n");
-	put("a.example/.mail/2.mail", "x@y.example\n");
-	office.signals = eventfd(0, 0);
-	look_at_all(&office);
-	assert_int_equal(office.taken + office.waiting, 0);
+	put("a.example/.mail/1.mail", "x@y.example\n\ntext\n");
+	put("a.example/.mail/2.mail", "x@y.example\n\ntext\n");
+	assert_int_equal(queue_run(&turn, open("a.example/.mail", O_RDONLY)).taken, 0);
 	serving_begin(address.name);
-	look_at_all(&office);
-	assert_int_equal(office.taken, 1);
-	assert_int_equal(office.waiting, 0);
-	close(office.signals);
+	const struct turn_report report = queue_run(&turn, open("a.example/.mail", O_RDONLY));
+	assert_int_equal(report.taken, 1);
+	assert_int_equal(report.waiting, 1);
+	assert_int_equal(access("a.example/.mail/2.mail", F_OK), 0);
 	snprintf(command, sizeof(command), "rm -r %s", root);
 	assert_int_equal(system(command), 0);
 }
@@ -151,6 +194,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(its_settings),
 		cmocka_unit_test(what_becomes_of_it),
+		cmocka_unit_test(only_lf_ends_a_line),
+		cmocka_unit_test(an_hour_begins_with_its_first_message),
+		cmocka_unit_test(a_message_is_tried_again_after_five_minutes_or_a_restart),
 		cmocka_unit_test(addresses),
 		cmocka_unit_test(relays),
 		cmocka_unit_test(an_address_leaves_while_messages_are_sent),

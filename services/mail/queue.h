@@ -1,0 +1,47 @@
+/*
+ * The queue of one site: the folder .mail in its directory. The site controls all of it.
+ *
+ *   NAME.mail          a new message: the recipient in the first line, then the text
+ *   NAME.try-MS.mail   last tried at that time, in milliseconds since 1970
+ *   NAME.refused       refused for good, given up, or no message
+ *
+ * Anything else is ignored, and so is all that is no regular file.
+ */
+#ifndef SUPERVISOR_SERVICES_MAIL_QUEUE_H
+#define SUPERVISOR_SERVICES_MAIL_QUEUE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "src/config/cluster.h"
+
+#define QUEUE_FOLDER	".mail"
+#define QUEUE_RETRY_MS	(5 * 60 * 1000ULL) /* between two attempts for one message */
+#define QUEUE_FILES_MAX 100000		   /* the rest of a folder is not looked at */
+
+/* A short spell of work for one site, after which it is another site's turn. */
+struct turn {
+	const struct cluster_share *site;
+	const struct mail_relay *relay;
+	const char *password;
+	uint32_t attempts;   /* at most; 0: only count the messages */
+	bool retries;	     /* false: new messages only */
+	uint64_t started_ms; /* of the service: what was tried before is due at once */
+	int stop;	     /* the turn ends when this becomes readable */
+};
+
+struct turn_report {
+	uint32_t taken, refused, deferred, waiting;
+	bool more;	/* messages are due that this turn did not get to */
+	bool responded; /* the relay, to at least one message */
+	bool no_relay;	/* the last attempt ended so */
+	bool overfull;	/* more than QUEUE_FILES_MAX files */
+	bool failed;	/* the folder cannot be read or changed; the log says why */
+};
+
+/* Milliseconds since 1970. */
+uint64_t queue_now_ms(void);
+/* Sends new messages first, oldest first, then those that are due again. Closes `folder`. */
+struct turn_report queue_run(const struct turn *turn, int folder);
+
+#endif
