@@ -210,7 +210,7 @@ struct service_def {
 	const char *file;     /* where it came from, for messages */
 	const char *description;
 	enum service_kind kind;
-	struct command start, stop, reload;
+	struct command start, stop, reload, verify;
 	/* The program makes so many processes itself, all from one, and is told by this variable
 	 * (already part of `environment`); NULL: it makes none. */
 	const char *prefork;

@@ -375,6 +375,8 @@ const struct key service_keys[] = {
 	 SOME | NO_GROUP, .at = DEF(stop), .service = key_command},
 	{"reload", "a command that makes it read its files again", SOME | LIVE | NO_GROUP | DAEMON,
 	 .at = DEF(reload), .service = key_command},
+	{"verify", "a command that tries its new templates, PATH.next, before a reload takes them",
+	 SOME | LIVE | NO_GROUP, .at = DEF(verify), .service = key_command},
 	{"reload-signal", "the signal that makes it read its files again", LIVE | NO_GROUP | DAEMON,
 	 KIND_SIGNAL, .at = DEF(reload_signal)},
 	{"requires", "services that must be ready before it starts; it stops with them", LIVE,
