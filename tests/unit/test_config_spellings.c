@@ -32,13 +32,18 @@ static const struct cluster *parse(const char *top, const char *name, const char
 	return cluster_parse(&arena, "c", text, strlen(text), &report);
 }
 
-static const struct cluster_share *site(const char *name, const char *keys)
+static const struct cluster *taken(const char *top, const char *name, const char *keys)
 {
-	const struct cluster *cluster = parse("", name, keys);
+	const struct cluster *cluster = parse(top, name, keys);
 
 	if (!cluster)
 		fail_msg("%s", report.finding[0]);
-	return cluster->share;
+	return cluster;
+}
+
+static const struct cluster_share *site(const char *name, const char *keys)
+{
+	return taken("", name, keys)->share;
 }
 
 static void refused(const char *name, const char *keys, const char *message)
@@ -82,10 +87,10 @@ static void sizes_have_the_units_of_a_price_list(void **state)
 static void yes_and_no_have_other_names(void **state)
 {
 	(void)state;
-	assert_true(parse("strict-reads = true", "a", "")->strict_reads);
-	assert_true(parse("strict-reads = Yes", "a", "")->strict_reads);
-	assert_true(parse("strict-reads = ON", "a", "")->strict_reads);
-	assert_false(parse("strict-reads = False", "a", "")->strict_reads);
+	assert_true(taken("strict-reads = true", "a", "")->strict_reads);
+	assert_true(taken("strict-reads = Yes", "a", "")->strict_reads);
+	assert_true(taken("strict-reads = ON", "a", "")->strict_reads);
+	assert_false(taken("strict-reads = False", "a", "")->strict_reads);
 	assert_int_equal(site("a", "mail = off")->mail_limit, 0);
 	assert_int_equal(site("a", "programs = None")->programs.count, 0);
 }
@@ -104,8 +109,11 @@ static void commas_part_the_words_of_a_list(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
 		assert_string_equal(joined(&site("a", cases[i][0])->closed), cases[i][1]);
+	assert_string_equal(joined(&site("a", "names = b.example, c.example,d.example")->names),
+			    "<b.example><c.example><d.example>");
+	assert_true(taken("operators = d,", "a", "")->node[0].operates);
 	refused("a", "closed = ,", "expected a value");
-	assert_string_equal(joined(&parse("nameserver = 10.0.0.8,10.0.0.9", "a", "")->nameservers),
+	assert_string_equal(joined(&taken("nameserver = 10.0.0.8,10.0.0.9", "a", "")->nameservers),
 			    "<10.0.0.8><10.0.0.9>");
 	assert_string_equal(joined(&site("a", "php = disable_functions=exec,system")->php),
 			    "<disable_functions=exec,system>");
@@ -168,6 +176,11 @@ static void a_section_gives_its_site_a_short_name(void **state)
 		assert_string_equal(share->name, cases[i][1]);
 		assert_int_equal(share->port, cluster_share_port(cases[i][1]));
 	}
+	assert_string_equal(site("shop.example.", "")->host, "shop.example");
+	assert_string_equal(site(cases[2][0], "")->mail_from,
+			    "www@the-customers-own-shop.example.org");
+	refused(cases[2][0], "[share b]\naddress = nfs\nnames = the-customers-own-shop.example.org",
+		"expected each host name once");
 	refused("a.example", "[share A.example]\naddress = nfs", "a second time");
 	refused("a_b.example", "", "expected a host name");
 	refused("a-name-that-is-longer-than-the-common-name-of-any-certificate.example", "",
