@@ -8,7 +8,9 @@
  *                         configuration file SETTINGS, and by that its files in DIR, once it has
  *                         the lock (lock.h; `none` where no other machine can have the files), and
  *                         an older server's files are ready for it (upgrade.h)
- *   tend SOCKET DATA SITE…  looks after the server at SOCKET and the sites' databases (tend.h)
+ *   tend [--portable-names] SOCKET DATA SITE…
+ *                         looks after the server at SOCKET and the sites' databases (tend.h)
+ *   name SHARE SITE USER  on a php node: tells the site's pages the name of its database (name.h)
  */
 #include <dirent.h>
 #include <errno.h>
@@ -25,6 +27,7 @@
 
 #include "services/database/install.h"
 #include "services/database/lock.h"
+#include "services/database/name.h"
 #include "services/database/tend.h"
 #include "services/database/upgrade.h"
 #include "src/base/log.h"
@@ -200,9 +203,26 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	return 1;
 }
 
+static int tend_sites(char **word, int count)
+{
+	static struct site_accounts accounts;
+
+	accounts.portable = strcmp(word[0], "--portable-names") == 0;
+	word += accounts.portable;
+	count -= accounts.portable;
+	if (count < 2 || count - 2 > CLUSTER_SHARES_MAX) {
+		log_warnx("tend: expected SOCKET, DATA and at most %d sites", CLUSTER_SHARES_MAX);
+		return 2;
+	}
+	accounts.site = (const char *const *)word + 2;
+	accounts.count = (size_t)count - 2;
+	return tend(word[0], word[1], &accounts) < 0;
+}
+
 int database_worker(int argc, char **argv)
 {
 	const char *verb = argc >= 2 ? argv[1] : "";
+	int64_t user;
 
 	if (argc == 4 && strcmp(verb, "place") == 0 && argv[2][0] == '/')
 		return place(argv[2], argv[3]);
@@ -211,9 +231,11 @@ int database_worker(int argc, char **argv)
 	if (argc >= 5 && argc - 5 <= OPTIONS_MAX && strcmp(verb, "serve") == 0)
 		return serve(argv[2], argv[3], argv[4], argv + 5, argc - 5);
 	if (argc >= 4 && strcmp(verb, "tend") == 0)
-		return tend(argv[2], argv[3], (const char *const *)argv + 4, (size_t)argc - 4) < 0;
-	log_warnx("expected place DIR USER, leave, serve LOCK DIR SETTINGS [OPTION…] or tend "
-		  "SOCKET DATA SITE…; "
+		return tend_sites(argv + 2, argc - 2);
+	if (argc == 5 && strcmp(verb, "name") == 0 && number_in(argv[4], 1, INT32_MAX, &user))
+		return name_follow(argv[2], argv[3], (uid_t)user) < 0;
+	log_warnx("expected place DIR USER, leave, serve LOCK DIR SETTINGS [OPTION…], tend "
+		  "[--portable-names] SOCKET DATA SITE… or name SHARE SITE USER; "
 		  "found \"%s\"",
 		  verb);
 	return 2;

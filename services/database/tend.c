@@ -1,88 +1,27 @@
 #include "services/database/tend.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <sodium.h>
-#include <string.h>
 #include <time.h>
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
+#include "services/database/name.h"
 #include "src/base/log.h"
-#include "src/config/database.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	    10000
 #define PATIENCE_MS 20000 /* a server that takes longer for a look at itself serves nobody */
 #define TAKEOVER_MS 3000  /* in which the pages that wait for the server need the machine */
+#define SHARE_MS    250
 #define LINE_BYTES  512
-#define MADE	    "made"
 
 /* One line: connections, queries in all, slow ones, by the order of their names. */
 #define LOOK                                                                             \
 	"SELECT GROUP_CONCAT(VARIABLE_VALUE ORDER BY VARIABLE_NAME SEPARATOR ' ') FROM " \
 	"information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN "                       \
 	"('THREADS_CONNECTED','SLOW_QUERIES','QUESTIONS');\n"
-
-/* The server's own tables that it has read by then: what is open it writes down at its end, on both
- * disks, and the next server waits for that. */
-#define CLOSE                                                                               \
-	"FLUSH TABLES mysql.global_priv, mysql.db, mysql.tables_priv, mysql.columns_priv, " \
-	"mysql.procs_priv, mysql.proxies_priv, mysql.roles_mapping, mysql.servers, "        \
-	"mysql.event, mysql.plugin, mysql.func, mysql.time_zone, mysql.time_zone_name, "    \
-	"mysql.time_zone_leap_second, mysql.time_zone_transition, "                         \
-	"mysql.time_zone_transition_type;\n"
-
-/* A site's name has no letter that would have to be quoted, nor one that stands for others in a
- * grant. */
-void tend_print_accounts(const char *const site[], size_t count, const uint8_t key[KEY_BYTES],
-			 FILE *to)
-{
-	char password[DATABASE_PASSWORD_BYTES];
-
-	for (size_t i = 0; i < count; i++) {
-		const char *name = site[i];
-		database_password(key, name, password);
-		fprintf(to,
-			"CREATE DATABASE IF NOT EXISTS `%s`;\n"
-			"CREATE USER IF NOT EXISTS '%s' IDENTIFIED BY '%s';\n"
-			"ALTER USER '%s' IDENTIFIED BY '%s';\n"
-			"GRANT ALL PRIVILEGES ON `%s`.* TO '%s';\n",
-			name, name, password, name, password, name, name);
-	}
-	sodium_memzero(password, sizeof(password));
-}
-
-static int make_accounts(struct client *client, const char *const site[], size_t count, int signals)
-{
-	struct node_identity identity;
-	char line[LINE_BYTES];
-
-	worker_load_identity(&identity);
-	tend_print_accounts(site, count, identity.database_key, client->to);
-	sodium_memzero(&identity, sizeof(identity));
-	fputs(CLOSE "SELECT '" MADE "';\n", client->to);
-	const int answered = client_answer(client, line, sizeof(line), signals, -1);
-	if (answered < 0)
-		log_warnx("the sites' databases and users are not all made");
-	return answered;
-}
-
-/* `all`: whether each site has a database. */
-static int look_for_sites(struct client *client, const char *const site[], size_t count,
-			  int signals, bool *all)
-{
-	char line[LINE_BYTES];
-
-	fprintf(client->to, "SELECT COUNT(*) = %zu FROM information_schema.SCHEMATA WHERE ", count);
-	fputs("SCHEMA_NAME IN (''", client->to);
-	for (size_t i = 0; i < count; i++)
-		fprintf(client->to, ", '%s'", site[i]);
-	fputs(");\n", client->to);
-	const int answered = client_answer(client, line, sizeof(line), signals, -1);
-	*all = answered > 0 && strcmp(line, "1") == 0;
-	return answered;
-}
 
 /* Whether it answers; -1: the client has ended. */
 static int look(struct client *client, int signals, const char *dumps)
@@ -129,9 +68,29 @@ static bool make_dumps(const char *socket, const char *data, const char *const s
 	return good;
 }
 
-static int follow(struct client *client, const char *socket, const char *data,
-		  const char *const site[], size_t count, int signals)
+/* Again and again, for a site can delete the file. False: a share is not there yet. */
+static bool publish_names(const char *data, const struct site_accounts *accounts)
 {
+	static bool failed[CLUSTER_SHARES_MAX];
+	bool there = true;
+
+	for (size_t i = 0; accounts->portable && i < accounts->count; i++) {
+		const bool fails = name_publish(data, accounts->site[i], accounts->name[i]) < 0;
+		if (fails && errno == ENOENT)
+			there = false;
+		if (fails && !failed[i])
+			log_warn("%s: write the name of its database into " DUMP_FOLDER,
+				 accounts->site[i]);
+		failed[i] = fails;
+	}
+	return there;
+}
+
+static int follow(struct client *client, const char *socket, const char *data,
+		  const struct site_accounts *accounts, int signals)
+{
+	const char *const *site = accounts->site;
+	const size_t count = accounts->count;
 	bool silent = false, dumped = true;
 	time_t dump_s = 0;
 
@@ -146,6 +105,7 @@ static int follow(struct client *client, const char *socket, const char *data,
 			silent = answers == 0;
 			worker_alarm(silent ? "database: the server does not answer" : "", silent);
 		}
+		publish_names(data, accounts);
 		/* What could not be dumped is tried again after an hour. */
 		const time_t now = time(NULL);
 		if (!silent && (dumped || now - dump_s >= 3600 || now < dump_s)) {
@@ -157,7 +117,7 @@ static int follow(struct client *client, const char *socket, const char *data,
 }
 
 /* One connection, to its end: 0 if told to stop. */
-static int look_after(const char *socket, const char *data, const char *const site[], size_t count,
+static int look_after(const char *socket, const char *data, struct site_accounts *accounts,
 		      int signals)
 {
 	struct client client;
@@ -165,18 +125,22 @@ static int look_after(const char *socket, const char *data, const char *const si
 	if (client_open(&client, socket) < 0)
 		return -1;
 	bool all;
-	int result = look_for_sites(&client, site, count, signals, &all);
+	int result = accounts_find(&client, accounts, signals, &all);
 	/* Who waits for a server that has just begun would wait longer: nobody is let in during
 	 * these statements. */
 	if (all) {
+		publish_names(data, accounts);
 		worker_ready();
 		result = !is_told(signals, LOOK_MS);
 	}
 	if (result > 0)
-		result = make_accounts(&client, site, count, signals);
+		result = accounts_create(&client, accounts, signals);
 	if (result > 0) {
+		/* A new site's share is created at the same time. */
+		for (int ms = 0; ms < LOOK_MS && !publish_names(data, accounts); ms += SHARE_MS)
+			is_told(signals, SHARE_MS);
 		worker_ready();
-		result = follow(&client, socket, data, site, count, signals);
+		result = follow(&client, socket, data, accounts, signals);
 	}
 	/* The server waits for this at its own end, and the next server for that. */
 	if (result == 0)
@@ -185,7 +149,7 @@ static int look_after(const char *socket, const char *data, const char *const si
 	return result;
 }
 
-int tend(const char *socket, const char *data, const char *const site[], size_t count)
+int tend(const char *socket, const char *data, struct site_accounts *accounts)
 {
 	const bool stood_by = worker_gate() >= 0;
 
@@ -196,7 +160,7 @@ int tend(const char *socket, const char *data, const char *const site[], size_t 
 	if (stood_by && is_told(signals, TAKEOVER_MS))
 		return 0;
 	/* What fails here is tried again here: the address does not move for it. */
-	while (look_after(socket, data, site, count, signals) < 0 && !is_told(signals, LOOK_MS))
+	while (look_after(socket, data, accounts, signals) < 0 && !is_told(signals, LOOK_MS))
 		worker_status("trying again: see the log");
 	return 0;
 }

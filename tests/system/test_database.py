@@ -67,6 +67,7 @@ DELIMITER ;
 /*!50013 DEFINER=`root`@`localhost` SQL SECURITY DEFINER */
 /*!50001 VIEW `recent` AS select `posts`.`title` AS `title` from `posts` */;
 SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;
+-- Dump completed on 2024-01-01
 """
 
 
@@ -97,9 +98,13 @@ class Databases:
         self.start("server", "unshare", "--mount", "/usr/bin/python3", "-c", LISTEN, SOCKET, *worker, gate=gate)
         wait_for("its socket", lambda: self.run("test", "-S", SOCKET).returncode == 0)
 
-    def tend(self):
-        inside = ["nsenter", "-t", str(self.processes[0].pid), "-m"]
-        self.start("tend", *inside, BINARY, "worker", "database", "tend", SOCKET, str(self.shares), *SITES)
+    def worker(self, log, *arguments):
+        self.start(log, "nsenter", "-t", str(self.processes[0].pid), "-m", BINARY, "worker", "database", *arguments)
+        return self.processes[-1]
+
+    def tend(self, *options):
+        """Without --portable-names the databases have the names of their sites, as release 1.2.0 made them."""
+        self.worker("tend", "tend", *options, SOCKET, str(self.shares), *SITES)
         wait_for("the last site's dump", lambda: f"{SITES[-1]}: dumped" in self.log("tend"))
 
     def log(self, name):
@@ -109,10 +114,17 @@ class Databases:
         return subprocess.run(["nsenter", "-t", str(self.processes[0].pid), "-m", *command], env=self.environment, capture_output=True,
                               text=True, check=False, timeout=60, **options)
 
+    def client(self, site, secret=None):
+        published = self.shares / site / ".database/name"
+        name = published.read_text().strip() if published.exists() else site
+        return ["mariadb", "--no-defaults", f"--socket={SOCKET}", f"--user={name}", f"--password={secret or password(site)}", "-N", name]
+
     def ask(self, site, statement, secret=None):
-        done = self.run("mariadb", "--no-defaults", f"--socket={SOCKET}", f"--user={site}", f"--password={secret or password(site)}", "-N", site,
-                        "-e", statement)
+        done = self.run(*self.client(site, secret), "-e", statement)
         return done.stdout.strip() or done.stderr
+
+    def as_root(self, statement):
+        return self.run("mariadb", "--no-defaults", f"--socket={SOCKET}", "-N", "-e", statement).stdout.strip()
 
     def stop(self):
         for process in reversed(self.processes):

@@ -94,11 +94,52 @@ static void each_site_and_each_key_has_another_password(void **state)
 	assert_string_not_equal(a, c);
 }
 
+/* MediaWiki's installer refused the name of the site, for its dot. */
+static void names_are_portable_and_no_two_sites_have_the_same(void **state)
+{
+	(void)state;
+	static const char *const sites[] = {"my-shop.example.org",
+					    "my.shop.example.org",
+					    "my-shop-example.org",
+					    "a-.b",
+					    "a.-b",
+					    "a...b",
+					    "a--b",
+					    "a..b",
+					    "a-b",
+					    "a.",
+					    "a-",
+					    "1und1.example",
+					    "d1und1.example",
+					    "mysql",
+					    "sys",
+					    "information.schema",
+					    "event.scheduler",
+					    "a-b-c-d-e-f-g-h-i-j-k-l.example",
+					    "a-b-c-d-e-f-g-h-i-j-k-m.example"};
+	enum { COUNT = sizeof(sites) / sizeof(sites[0]) };
+	char name[COUNT][DATABASE_NAME_BYTES];
+
+	for (size_t i = 0; i < COUNT; i++) {
+		database_portable_name(sites[i], name[i]);
+		assert_in_range(name[i][0], 'a', 'z');
+		assert_int_equal(strspn(name[i], "abcdefghijklmnopqrstuvwxyz0123456789_"),
+				 strlen(name[i]));
+		assert_true(database_may_have_site_name(name[i]));
+		for (size_t k = 0; k < i; k++)
+			assert_string_not_equal(name[i], name[k]);
+	}
+	/* Stored databases have these names. The hash: blake2b(b"mysql", digest_size=32) of python3. */
+	assert_string_equal(name[0], "my__shop_example_org");
+	assert_string_equal(name[13], "mysql___13ff6a513b9262c5a3");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_pages_of_a_site_are_told_of_its_own),
 		cmocka_unit_test(what_does_not_fit_is_refused),
+		cmocka_unit_test(names_are_portable_and_no_two_sites_have_the_same),
 		cmocka_unit_test(each_site_and_each_key_has_another_password),
 	};
 	return cmocka_run_group_tests_name("databases", tests, config_files_begin,

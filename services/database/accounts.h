@@ -1,0 +1,27 @@
+/* Each site's database and user in the server. Nothing of a site is ever removed. */
+#ifndef SUPERVISOR_SERVICES_DATABASE_ACCOUNTS_H
+#define SUPERVISOR_SERVICES_DATABASE_ACCOUNTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include "services/database/client.h"
+#include "src/config/database.h"
+
+struct site_accounts {
+	const char *const *site;
+	size_t count;  /* at most CLUSTER_SHARES_MAX */
+	bool portable; /* new ones get portable names (name.h) */
+	char name[CLUSTER_SHARES_MAX][DATABASE_NAME_BYTES];
+};
+
+/* Fills in the names. `all`: whether each site has its database. Returns as client_answer(). */
+int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all);
+/* Creates what is missing, and sets each password (src/config/database.h). Returns likewise. */
+int accounts_create(struct client *client, const struct site_accounts *accounts, int stop);
+
+/* Prints `NAME`.* for GRANT and REVOKE, where a plain `_` would match any character. */
+void accounts_print_scope(FILE *to, const char *name);
+
+#endif

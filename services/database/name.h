@@ -1,0 +1,38 @@
+/*
+ * The name of a site's database and of its user: the portable name (src/config/database.h), or the
+ * name of the site where an earlier release created them.
+ *
+ * The server's accounts decide which. The data node that runs the server writes the name into the
+ * site's share, and each php node reads it there. The site can change that file, so a reader only
+ * accepts the site's own two names, and programs that run as root ask the server.
+ */
+#ifndef SUPERVISOR_SERVICES_DATABASE_NAME_H
+#define SUPERVISOR_SERVICES_DATABASE_NAME_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "services/database/client.h"
+#include "src/config/database.h"
+
+/* Asks the server. For a site without an account: the name that it will get, which is the portable
+ * one if `portable`. Returns as client_answer(), which gets `stop`. */
+int name_ask(struct client *client, const char *site, bool portable, int stop,
+	     char name[DATABASE_NAME_BYTES]);
+/* The same on a connection of its own. -1 with a message printed. */
+int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES]);
+
+/* Writes it into the share, unless it is there. `data`: the directory of the shares. -1 with errno.
+ */
+int name_publish(const char *data, const char *site, const char *name);
+/* What was published, on a data node or a php node. False: nothing, and `name` is unchanged. */
+bool name_published(const char *site, char name[DATABASE_NAME_BYTES]);
+
+/*
+ * The service database-name@SITE. Reads the name in `share` as `user`, and writes DB_NAME and
+ * DB_USER into the environment file of the site's pages. If a portable name is published later, it
+ * returns 0: its restart restarts the pages. -1 with a message printed.
+ */
+int name_follow(const char *share, const char *site, uid_t user);
+
+#endif
