@@ -1,5 +1,6 @@
 #include "services/ssh/door.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -9,12 +10,15 @@
 
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/config/cluster.h"
+#include "src/config/host.h"
 
-static int print_keys(const char *site)
+static int print_keys(const char *user)
 {
+	char line[4096], site[NAME_BYTES];
+
+	if (!site_name(user, site))
+		return 1;
 	const size_t length = strlen(site);
-	char line[4096];
 	FILE *keys = fopen(DOOR_KEYS, "re");
 
 	if (!keys) {
@@ -28,11 +32,14 @@ static int print_keys(const char *site)
 	return 0;
 }
 
-static int connect_to(const char *site)
+static int connect_to(const char *user)
 {
-	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES];
+	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES], site[NAME_BYTES];
 
-	snprintf(path, sizeof(path), DOOR_SOCKETS "%.*s", NAME_BYTES - 1, site);
+	errno = EINVAL;
+	if (!site_name(user, site))
+		return -1;
+	snprintf(path, sizeof(path), DOOR_SOCKETS "%s", site);
 	return socket_connect(path);
 }
 
