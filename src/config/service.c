@@ -144,7 +144,8 @@ static void check_names(const struct service_reader *reader)
 		const struct command *command;
 	} commands[] = {{"start", &def->start},	  {"stop", &def->stop},
 			{"reload", &def->reload}, {"ready", &def->ready_probe},
-			{"check", &def->check},	  {"on-limit", &def->limit_command}};
+			{"check", &def->check},	  {"on-limit", &def->limit_command},
+			{"verify", &def->verify}};
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
 		const struct command *command = commands[i].command;
 		if (!command->builtin || !source->worker_known ||

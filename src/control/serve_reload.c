@@ -9,6 +9,15 @@ static size_t findings_kept(const struct config_report *report)
 	return report->count < CONFIG_FINDINGS_MAX ? report->count : CONFIG_FINDINGS_MAX;
 }
 
+void reload_refusal(struct control_end *end, const char *what)
+{
+	const size_t count = reload_outcome()->findings.count;
+
+	end->code = 1;
+	snprintf(end->text, sizeof(end->text), "%s: %zu finding%s", what, count,
+		 count == 1 ? "" : "s");
+}
+
 size_t reload_records(void)
 {
 	const struct reload_outcome *outcome = reload_outcome();

@@ -10,5 +10,7 @@
 size_t reload_records(void);
 /* Fills in the number-th, its type included. */
 void reload_record(struct control_record *record, size_t number);
+/* The end of the answer to a reload that was refused. */
+void reload_refusal(struct control_end *end, const char *what);
 
 #endif

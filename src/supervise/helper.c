@@ -153,8 +153,10 @@ int helper_start(struct helper *helper, const struct helper_run *run, const char
 	struct helper_run mine = *run;
 
 	/* Those belong to the start of the service. */
-	def.template_count = 0;
-	def.runtime_directories = (struct words){0};
+	if (!run->makes_files) {
+		def.template_count = 0;
+		def.runtime_directories = (struct words){0};
+	}
 	mine.service = &def;
 	helper->good = helper->killed = false;
 	helper->text[0] = '\0';

@@ -50,6 +50,7 @@ struct helper {
 struct helper_run {
 	const struct service_def *service; /* user, limits, sandbox; its templates and runtime
 					      directories are left alone */
+	bool makes_files;		   /* ... unless this is set */
 	const struct command *command;
 	const struct seccomp_program *seccomp;
 	bool starts_nothing; /* it cannot leave anything behind */

@@ -160,7 +160,7 @@ static void signal_ready(struct watch *watch, uint32_t events)
 		supervise_shutdown(sv, sv->machine ? GOAL_REBOOT : GOAL_EXIT);
 		break;
 	case SIGHUP:
-		reload(sv);
+		reload_unasked(sv);
 		break;
 	default:
 		break;

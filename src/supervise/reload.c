@@ -15,6 +15,7 @@
 #include "src/supervise/links.h"
 #include "src/supervise/live.h"
 #include "src/supervise/reload_plan.h"
+#include "src/supervise/verify.h"
 
 static struct reload_outcome outcome; /* of the last attempt */
 
@@ -331,6 +332,7 @@ static void check_unchanged(const struct supervisor *sv, const struct config *ne
 static void begin(void)
 {
 	outcome.count = outcome.kept = 0;
+	outcome.put_off = false;
 	memset(&outcome.findings, 0, sizeof(outcome.findings));
 }
 
@@ -361,7 +363,9 @@ static bool prepare(struct supervisor *sv, const struct config_source *source, b
 		if (only_sizes)
 			check_unchanged(sv, config, report);
 	}
-	if (config && report->count == 0) {
+	if (config && report->count == 0 && !only_sizes)
+		outcome.put_off = !verify_config(sv, config, report);
+	if (config && report->count == 0 && !outcome.put_off) {
 		tell(sv, plan);
 		return true;
 	}
@@ -399,6 +403,19 @@ int reload(struct supervisor *sv)
 	return load(sv, false);
 }
 
+static bool owed; /* a reload that was put off, and for which no client waits */
+
+void reload_unasked(struct supervisor *sv)
+{
+	owed = reload(sv) < 0 && outcome.put_off;
+}
+
+void reload_if_owed(struct supervisor *sv)
+{
+	if (owed && !verify_running())
+		reload_unasked(sv);
+}
+
 /* Whether the files say something else of the cluster than this node goes by. */
 static bool is_cluster_changed(struct supervisor *sv)
 {
@@ -420,7 +437,7 @@ bool reload_before_restart(struct supervisor *sv, uint16_t *index)
 
 	if (instance != sv->gossip || !is_cluster_changed(sv))
 		return true;
-	reload(sv);
+	reload_unasked(sv);
 	*index = instance->index;
 	return instance == sv->gossip;
 }

@@ -27,11 +27,15 @@ struct reload_outcome {
 		char name[SERVICE_NAME_BYTES];
 	} line[RELOAD_LINES_MAX];
 	struct config_report findings; /* why it was refused */
+	bool put_off;		       /* not refused: ask again when verify_running() is false */
 };
 
 /* Loads the configuration anew. 0; -1: refused, nothing was changed. reload_outcome() tells more,
  * until the next attempt. */
 int reload(struct supervisor *supervisor);
+/* The same where nobody would ask again. reload_if_owed() does that, once in each turn. */
+void reload_unasked(struct supervisor *supervisor);
+void reload_if_owed(struct supervisor *supervisor);
 /*
  * The same, if an operator is about to restart the gossip process, and cluster.conf or node.conf
  * says something else than it did: so those of the first release had a new key count, or a lost

@@ -33,6 +33,7 @@
 #include "src/supervise/progress.h"
 #include "src/supervise/ready.h"
 #include "src/supervise/reload.h"
+#include "src/supervise/verify.h"
 #include "src/supervise/wind_up.h"
 
 /* All services together have this long to stop unless the profile says otherwise; then what is left
@@ -383,6 +384,8 @@ static void reap(struct supervisor *sv)
 	pid_t pid;
 
 	while ((pid = next_ended(sv, &status)) > 0) {
+		if (verify_reaped(pid, status))
+			continue;
 		for (size_t i = 0; i < sv->count; i++) {
 			if (sv->instance[i]->standby.pid == pid) {
 				standby_reaped(sv->instance[i]);
@@ -453,6 +456,8 @@ static uint64_t run_timers(struct supervisor *sv)
 			supervise_event(sv, (uint16_t)i, LIFE_EXIT_BAD);
 	}
 	denials_timer(sv);
+	verify_timer(now_ms);
+	reload_if_owed(sv);
 	if (sv->head_start_ms && sv->head_start_ms <= now_ms)
 		end_head_start(sv);
 	supervise_settle(sv);
@@ -470,6 +475,7 @@ static uint64_t run_timers(struct supervisor *sv)
 		if (sv->instance[i]->linger_until_ms > now_ms)
 			next_ms = earlier(next_ms, sv->instance[i]->linger_until_ms);
 	}
+	next_ms = earlier(next_ms, verify_next_ms());
 	next_ms = earlier(next_ms, cluster_next_ms());
 	next_ms = earlier(next_ms, conditions_next_ms(sv));
 	next_ms = earlier(next_ms, drain_next_ms());
