@@ -69,6 +69,7 @@ static const struct worker workers[] = {
 	{"share-dirs", share_dirs_worker},
 	{"share-files", share_files_worker},
 	{"share-owner", share_owner_worker},
+	{"spool", spool_worker},
 	{"ssh", ssh_worker},
 	{"ssh-forward", ssh_forward_worker},
 	{"transfer", transfer_worker},

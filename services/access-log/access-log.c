@@ -21,14 +21,14 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/param.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/time.h>
 #include <unistd.h>
 
+#include "services/access-log/full.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/socket.h"
 #include "src/config/values.h"
 #include "src/worker/worker.h"
 
@@ -42,7 +42,7 @@
 #define ADDRESSES_MAX 128
 
 struct access_log {
-	const char *root, *script;
+	const char *path, *root, *script;
 	int fd;
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];
@@ -63,23 +63,6 @@ static void forget(const struct access_log *log, off_t end)
 {
 	if (fallocate(log->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, end) < 0)
 		log_warn("make room");
-}
-
-static int connect_to(struct in_addr address, uint16_t port)
-{
-	const struct sockaddr_in target = {
-		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = address};
-	const struct timeval patience = {.tv_sec = PATIENCE_S};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (fd < 0)
-		return -1;
-	if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
-	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) == 0 &&
-	    connect(fd, (const struct sockaddr *)&target, sizeof(target)) == 0)
-		return fd;
-	close(fd);
-	return -1;
 }
 
 /* The lines that begin at `from` and end by `until`, as many as go at once. They are good until the
@@ -135,7 +118,7 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 					  .body_bytes = portion->bytes};
 
 	for (size_t i = 0; i < log->addresses; i++) {
-		int fd = connect_to(log->address[i], log->port);
+		int fd = socket_connect_tcp(log->address[i], log->port, PATIENCE_S);
 		if (fd < 0)
 			continue;
 		const int status =
@@ -171,9 +154,11 @@ static void follow(struct access_log *log, int signals, int changes)
 	for (bool stop = false; !stop;) {
 		const struct portion oldest = look(log);
 		const uint64_t now_ms = loop_now_ms();
+		const int rest_ms = full_look(log->path) ? LOOK_MS : -1;
 
 		if (oldest.bytes == 0)
-			stop = wait_for(signals, changes, -1) || wait_for(signals, -1, LOOK_MS);
+			stop = wait_for(signals, changes, rest_ms) ||
+			       wait_for(signals, -1, LOOK_MS);
 		else if (!oldest.full && now_ms < due_ms)
 			stop = wait_for(signals, -1, (int)MIN(due_ms - now_ms, LOOK_MS));
 		else if (pass_on(log, &oldest))
@@ -208,7 +193,7 @@ int access_log_worker(int argc, char **argv)
 		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
 		return 2;
 	}
-	const char *path = argv[1];
+	const char *path = log.path = argv[1];
 	log.root = argv[2];
 	log.script = argv[3];
 	log.port = (uint16_t)port;

@@ -31,7 +31,7 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 
 	if (!out)
 		return NULL;
-	fprintf(out, "name=%s requests=%u", site->name, site->requests);
+	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port, site->requests);
 	put_rule(out, "root", site->root);
 	if (site->front_controller)
 		put_rule(out, "rewrite", "");

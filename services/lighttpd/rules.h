@@ -3,7 +3,7 @@
  * between them. A value is percent-encoded, so it is the same text in lighttpd's configuration, in
  * a header and in Lua.
  *
- *   name, root, requests     once, `name` first
+ *   name, port, root, requests  once, `name` first
  *   rewrite                  if the site has any front controller
  *   closed, no-php           once for each pattern
  *   password                 once for each path, in the order of the site's `passwords`

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -23,6 +24,23 @@ int socket_connect(const char *path)
 	const int saved = errno;
 	close(fd);
 	errno = saved;
+	return -1;
+}
+
+int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s)
+{
+	const struct sockaddr_in target = {
+		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = address};
+	const struct timeval timeout = {.tv_sec = timeout_s};
+	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -1;
+	if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
+	    connect(fd, (const struct sockaddr *)&target, sizeof(target)) == 0)
+		return fd;
+	close(fd);
 	return -1;
 }
 

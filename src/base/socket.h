@@ -9,6 +9,8 @@
 
 /* A blocking stream to whoever listens at that path. -1 with errno. */
 int socket_connect(const char *path);
+/* A blocking TCP connection on which no call waits longer than `timeout_s`. -1 with errno. */
+int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s);
 /* A TCP socket at the address `from`, with a port below 1024: by that others know that it is root's.
  * `flags`: of socket(2). -1 with errno. */
 int socket_reserved(in_addr_t from, int flags);

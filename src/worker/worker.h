@@ -51,6 +51,7 @@ int pause_worker(int argc, char **argv);
 int visitors_worker(int argc, char **argv);
 int warm_up_worker(int argc, char **argv);
 int cron_worker(int argc, char **argv);
+int spool_worker(int argc, char **argv);
 int ssh_worker(int argc, char **argv);
 int ssh_forward_worker(int argc, char **argv);
 int transfer_worker(int argc, char **argv);

@@ -105,8 +105,8 @@ echo json_encode(['script' => basename(__FILE__), 'server' => $_SERVER, 'get' =>
 """
 
 
-def shipped(folder, place, port, programs):
-    """A service file and its templates, with other places."""
+def shipped(folder, place, port, programs, own=()):
+    """A service file and its templates, with other places. `own`: files that take the place of those with their names."""
     ini = os.path.join(TOP, "image", "root", "php")
     instead = {
         "/srv": f"{place}/srv",
@@ -115,6 +115,7 @@ def shipped(folder, place, port, programs):
         "@access-log ": "@access-log --every=1 ",
         "/run/passwords": f"{place}/passwords",
         "/run/release": f"{place}/release",
+        "/run/spool": f"{place}/spool",
         "/run/mail": f"{place}/mail",
         "runtime-directory = access-log lighttpd passwords\n": f"writable = {place}/access-log\n", "runtime-directory = access-log\n": "",
         "runtime-directory = passwords\n": "",
@@ -129,7 +130,7 @@ def shipped(folder, place, port, programs):
     for path in pathlib.Path(TOP, "services", folder).iterdir():
         if path.suffix not in (".service", ".in"):
             continue
-        text = path.read_text(encoding="utf-8")
+        text = next((file for file in own if file.name == path.name), path).read_text(encoding="utf-8")
         for before, after in instead.items():
             text = text.replace(before, after)
         text = re.sub(r"(0\.0\.0\.0|127\.0\.0\.1):80\b", f"127.0.0.1:{port}", text)
@@ -141,22 +142,22 @@ def shipped(folder, place, port, programs):
 class Site:
     """lighttpd and the PHP workers of three sites, in one supervisor."""
 
-    def __init__(self):
+    def __init__(self, cluster=CLUSTER, own=()):
         # Not below /tmp: the services have one of their own.
         self.place = tempfile.mkdtemp(prefix="web-server-", dir="/var/tmp")
         os.chmod(self.place, 0o755)
         self.port = free_port()
         ports = {f"port_{name}": free_port_below(32768) for name in "abcde"}
-        files = {"cluster.conf": CLUSTER.format(**ports)}
+        files = {"cluster.conf": cluster.format(**ports)}
         programs = Programs(os.path.join(self.place, "programs"), "image-web", "image-php")
         for root in programs.roots:
             programs.gather(root / "usr/lib/lighttpd", pathlib.Path(self.place, "modules"))
-        for folder in ("lighttpd", "access-log", "passwords", "php-cgi", "warm-up"):
-            files.update(shipped(folder, self.place, self.port, programs))
+        for folder in ("lighttpd", "access-log", "passwords", "spool", "php-cgi", "warm-up"):
+            files.update(shipped(folder, self.place, self.port, programs, own))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))
             shutil.chown(os.path.join(self.place, name), owner)
-        services = "log lighttpd access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
+        services = "log lighttpd spool access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
         self.supervised = Supervised({}, services, files=files, extra=["--node=php1"])
         for share, user in (("a.example", 800), ("b.example", 1001), ("c.example", 800), ("d.example", 800), ("e.example", 800)):
             self.file(share, "index.php", TELL)
