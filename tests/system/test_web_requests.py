@@ -30,6 +30,7 @@ redirect = /green /new?x=1#top
 address = nfs
 port = {port_c}
 front-controllers = /shop/v2
+requests = 100000
 [share d.example]
 address = nfs
 port = {port_d}
@@ -175,6 +176,13 @@ def test_a_site_with_too_many_requests_gets_the_errors_itself(site, count, asked
         wait_for("why names it", lambda: "d.example had too many requests" in site.supervised.ctl("why").stdout)
         (site.path("d.example") / "hang").unlink()
     wait_for("it is served again", lambda: site.ask("/", "d.example").status == 200)
+
+
+def test_no_site_takes_more_than_it_leaves_for_the_others(site):
+    with waiting_clients(site, 70, b"POST /index.php HTTP/1.1\r\nHost: c.example\r\nContent-Length: 900000\r\n\r\n"):
+        wait_for("the site is full", lambda: site.ask("/name.txt", "c.example").status == 503)
+        assert site.ask("/name.txt", "a.example").status == 200
+    wait_for("it is served again", lambda: site.ask("/name.txt", "c.example").status == 200)
 
 
 def test_requests_that_have_ended_do_not_count(site):
