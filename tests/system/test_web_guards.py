@@ -256,7 +256,7 @@ print(b" ".join(bodies).decode())
 
 
 def test_a_link_that_is_swapped_in_after_the_check_is_stopped_by_the_kernel():
-    """The mount has nosymfollow, as share@ gives it on web nodes (tests/vm/test_neighbours.py)."""
+    """The mount has nosymfollow, as share@ gives it on web nodes (tests/vm/test_3_neighbours.py)."""
     pages = {f"srv/{folder}/{number}.txt": text for folder, text in (("a.example/folder", "mine"), ("b.example", SECRET)) for number in range(300)}
     with test_sandbox.site(pages) as s:
         s.wait_state("lighttpd", "ready")
