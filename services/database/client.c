@@ -82,6 +82,7 @@ pid_t client_run(int in, int out, const char *const argument[])
 
 	if (pid != 0)
 		return pid;
+	signal(SIGPIPE, SIG_DFL);
 	if (dup2(in, 0) == 0 && dup2(out, 1) == 1)
 		execv(argument[0], (char *const *)(uintptr_t)argument);
 	log_warn("run %s", argument[0]);
@@ -95,4 +96,22 @@ bool client_ended_well(pid_t pid)
 	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	return status == 0;
+}
+
+char *client_printable(char *text)
+{
+	for (char *at = text; *at; at++)
+		if ((unsigned char)*at < ' ' || *at == 0x7f)
+			*at = ' ';
+	return text;
+}
+
+void client_read_messages(int fd, char *text, size_t bytes)
+{
+	ssize_t length = read(fd, text, bytes - 1);
+
+	while (length > 0 && text[length - 1] == '\n')
+		length--;
+	text[length > 0 ? length : 0] = '\0';
+	client_printable(text);
 }

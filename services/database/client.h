@@ -36,4 +36,9 @@ int client_answer(struct client *client, char *line, size_t bytes, int stop, int
 pid_t client_run(int in, int out, const char *const argument[]);
 bool client_ended_well(pid_t pid);
 
+/* Replaces control characters by spaces, for names and messages that a site can choose. */
+char *client_printable(char *text);
+/* Reads what an ended program has written to a non-blocking pipe, as one printable line. */
+void client_read_messages(int fd, char *text, size_t bytes);
+
 #endif

@@ -1,159 +1,160 @@
 #include "services/database/dump.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/database/client.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 
-#define NIGHT_S	   (3 * 3600) /* a day's dump is due from three o'clock on (UTC) */
-#define DAY_LENGTH 10	      /* of YYYY-MM-DD */
-#define SUFFIX	   ".sql.gz"
+#define STALL_MS	 (5 * 60 * 1000)
+#define LOOK_MS		 50
+#define BROKEN_VIEWS_MAX 200
+#define OPTION_BYTES	 300
+#define OPTIONS_MAX	 16
 
-/* The file of the last night. */
-static void name_of(time_t now, char name[NAME_MAX])
+/* The server lists no columns for a view whose table, column or function is gone. */
+#define BROKEN_VIEWS                                                                               \
+	"SELECT HEX(TABLE_NAME) FROM information_schema.TABLES WHERE TABLE_SCHEMA = '%s' AND "     \
+	"TABLE_TYPE = 'VIEW' EXCEPT SELECT HEX(TABLE_NAME) FROM information_schema.COLUMNS WHERE " \
+	"TABLE_SCHEMA = '%s' LIMIT %d;\nSELECT '';\n"
+
+struct broken_views {
+	char option[BROKEN_VIEWS_MAX][OPTION_BYTES]; /* --ignore-table=DATABASE.VIEW */
+	size_t count;
+};
+
+static int find_broken_views(const char *database, const char *socket, struct broken_views *views)
 {
-	const time_t night = now - NIGHT_S;
-	struct tm day;
+	struct client client;
+	char line[2 * OPTION_BYTES];
+	int answered;
 
-	gmtime_r(&night, &day);
-	strftime(name, NAME_MAX, "%Y-%m-%d" SUFFIX, &day);
-}
-
-/* The site's pages may do what they like in their share: no link of theirs is followed. -1 with
- * errno. */
-static int open_folder(const char *data, const char *site, bool make)
-{
-	char path[PATH_MAX];
-	struct stat owner;
-
-	snprintf(path, sizeof(path), "%s/%s", data, site);
-	int share = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (share < 0)
+	if (client_open(&client, socket) < 0)
 		return -1;
-	if (make && mkdirat(share, DUMP_FOLDER, 0700) == 0 && fstat(share, &owner) == 0 &&
-	    fchownat(share, DUMP_FOLDER, owner.st_uid, owner.st_uid, AT_SYMLINK_NOFOLLOW) < 0)
-		log_warn("give %s/" DUMP_FOLDER " to the site", path);
-	int folder = openat(share, DUMP_FOLDER, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	int error = errno;
-	close(share);
-	errno = error;
-	return folder;
+	fprintf(client.to, BROKEN_VIEWS, database, database, BROKEN_VIEWS_MAX);
+	views->count = 0;
+	while ((answered = client_answer(&client, line, sizeof(line), -1, STALL_MS)) > 0 && *line &&
+	       views->count < BROKEN_VIEWS_MAX) {
+		char name[200] = "";
+		sodium_hex2bin((unsigned char *)name, sizeof(name) - 1, line, strlen(line), NULL,
+			       NULL, NULL);
+		snprintf(views->option[views->count++], OPTION_BYTES, "--ignore-table=%s.%s",
+			 database, name);
+	}
+	if (answered == 0) {
+		log_warnx("the server has not listed the views for %d minutes", STALL_MS / 60000);
+		kill(client.pid, SIGKILL);
+	}
+	client_close(&client);
+	return answered > 0 ? 0 : -1;
 }
 
-bool dump_is_due(const char *data, const char *site, time_t now)
+static void report_broken_views(struct broken_views *views)
 {
-	char name[NAME_MAX];
-	struct stat st;
-	int folder = open_folder(data, site, false);
-
-	if (folder < 0)
-		return true; /* what is wrong with it is said when there is to be one */
-	name_of(now, name);
-	const bool due = fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT;
-	close(folder);
-	return due;
+	for (size_t i = 0; i < views->count; i++)
+		log_warnx("the view %s is broken, and is not in the dump",
+			  client_printable(strchr(views->option[i], '=') + 1));
 }
 
-static pid_t start_dump(int out, const char *site, const char *socket)
+/* Without --hex-blob: it doubles a row, and the server would refuse to load one of 33 MB. */
+static pid_t start_dump(const char *database, const char *socket, struct broken_views *views,
+			int out)
 {
-	char place[256];
-	const char *const dump[] = {CLIENT_DUMP,
-				    "--no-defaults",
-				    place,
-				    "--user=root",
-				    "--single-transaction",
-				    "--quick",
-				    "--routines",
-				    "--events",
-				    "--skip-comments",
-				    "--hex-blob",
-				    site,
-				    NULL};
-	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	char place[OPTION_BYTES];
+	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP,
+								"--no-defaults",
+								place,
+								"--user=root",
+								"--single-transaction",
+								"--quick",
+								"--routines",
+								"--events",
+								"--max-allowed-packet=256M"};
+	size_t count = 0;
 
+	if (find_broken_views(database, socket, views) < 0)
+		return -1;
 	snprintf(place, sizeof(place), "--socket=%s", socket);
-	pid_t writer = client_run(null, out, dump);
+	while (argument[count])
+		count++;
+	for (size_t i = 0; i < views->count; i++)
+		argument[count++] = views->option[i];
+	argument[count] = database;
+	const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	const pid_t writer = client_run(null, out, argument);
+	if (writer < 0)
+		log_warn("start " CLIENT_DUMP);
 	close(null);
 	return writer;
 }
 
-int dump_print(const char *site, const char *socket, int fd)
+int dump_print(const char *database, const char *socket, int fd)
 {
-	return client_ended_well(start_dump(fd, site, socket)) ? 0 : -1;
+	static struct broken_views views;
+
+	if (!client_ended_well(start_dump(database, socket, &views, fd)))
+		return -1;
+	report_broken_views(&views);
+	return 0;
 }
 
-static bool write_dump(int fd, const char *site, const char *socket)
+/* Waits for the writer as long as the file grows. */
+static bool await_writer(pid_t writer, int fd)
 {
-	const char *const gzip[] = {CLIENT_GZIP, "-c", NULL};
+	uint64_t grown_ms = loop_now_ms();
+	struct stat st = {0};
+	off_t size = 0;
+	int status = -1;
+
+	while (waitpid(writer, &status, WNOHANG) == 0) {
+		if (fstat(fd, &st) == 0 && st.st_size > size) {
+			size = st.st_size;
+			grown_ms = loop_now_ms();
+		}
+		if (loop_now_ms() - grown_ms > STALL_MS) {
+			log_warnx("no progress for %d minutes: a table may be locked",
+				  STALL_MS / 60000);
+			kill(writer, SIGKILL);
+			client_ended_well(writer);
+			return false;
+		}
+		poll(NULL, 0, LOOK_MS);
+	}
+	if (WIFSIGNALED(status) && WTERMSIG(status) != SIGPIPE)
+		log_warnx(CLIENT_DUMP " was ended by signal %d", WTERMSIG(status));
+	return status == 0;
+}
+
+int dump_write(const char *database, const char *socket, const char *preamble, int fd)
+{
+	static const char *const gzip[] = {CLIENT_GZIP, "-c", NULL};
+	static struct broken_views views;
 	int between[2];
 
 	if (pipe2(between, O_CLOEXEC) < 0) {
 		log_warn("make a pipe");
-		return false;
+		return -1;
 	}
-	pid_t reader = client_run(between[0], fd, gzip),
-	      writer = start_dump(between[1], site, socket);
+	dprintf(between[1], "%s", preamble); /* it fits the pipe */
+	const pid_t packer = client_run(between[0], fd, gzip);
 	close(between[0]);
+	const pid_t writer = start_dump(database, socket, &views, between[1]);
 	close(between[1]);
-	const bool written = client_ended_well(writer), packed = client_ended_well(reader);
-	return written && packed && fsync(fd) == 0;
-}
-
-static bool is_dump(const char *name)
-{
-	return strspn(name, "0123456789-") == DAY_LENGTH && strcmp(name + DAY_LENGTH, SUFFIX) == 0;
-}
-
-/* The names sort by their day. */
-static void remove_old(int folder, time_t now)
-{
-	char oldest[NAME_MAX];
-	DIR *dir = fdopendir(dup(folder));
-
-	name_of(now - (DUMPS_KEPT - 1) * 86400, oldest);
-	for (struct dirent *entry; dir && (entry = readdir(dir));)
-		if (is_dump(entry->d_name) && strcmp(entry->d_name, oldest) < 0 &&
-		    unlinkat(folder, entry->d_name, 0) < 0)
-			log_warn("remove %s", entry->d_name);
-	if (dir)
-		closedir(dir);
-}
-
-int dump_make(const char *data, const char *site, const char *socket, time_t now)
-{
-	static const char draft[] = "new" SUFFIX;
-	char name[NAME_MAX];
-	struct stat owner;
-	int folder = open_folder(data, site, true), fd = -1;
-
-	name_of(now, name);
-	if (folder >= 0 && fstat(folder, &owner) == 0) {
-		unlinkat(folder, draft, 0);
-		fd = openat(folder, draft, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
-			    0600);
+	const bool written = writer > 0 && await_writer(writer, fd);
+	if (!client_ended_well(packer) || !written)
+		return -1;
+	if (fsync(fd) < 0) {
+		log_warn("write the dump");
+		return -1;
 	}
-	bool good = fd >= 0 && fchown(fd, owner.st_uid, owner.st_gid) == 0;
-	if (!good)
-		log_warn("make a file in %s/%s/" DUMP_FOLDER, data, site);
-	good = good && write_dump(fd, site, socket);
-	if (good && renameat(folder, draft, folder, name) < 0) {
-		log_warn("rename %s to %s", draft, name);
-		good = false;
-	}
-	if (good)
-		remove_old(folder, now);
-	else if (fd >= 0)
-		unlinkat(folder, draft, 0);
-	if (fd >= 0)
-		close(fd);
-	if (folder >= 0)
-		close(folder);
-	return good ? 0 : -1;
+	report_broken_views(&views);
+	return 0;
 }

@@ -1,22 +1,31 @@
-/* What is in a site's database, as a file of each night in the site's share, where no visitor gets
- * at it: SHARE/.database/YYYY-MM-DD.sql.gz, for a week. */
+/*
+ * Dumps one database as the server's root, to whom no limit of a site applies. A view that the
+ * server cannot open is left out, with a warning: it has no rows, and could not be loaded.
+ */
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_H
 #define SUPERVISOR_SERVICES_DATABASE_DUMP_H
 
-#include <stdbool.h>
-#include <time.h>
+#define DUMP_FOLDER ".database" /* in a site's directory */
+#define DUMP_SUFFIX ".sql.gz"
 
-#define DUMP_FOLDER ".database"
-#define DUMPS_KEPT  7
+/* Writes SQL to a descriptor. -1 with a message printed. */
+int dump_print(const char *database, const char *socket, int fd);
 
-/* Whether the night before `now` has none yet. `data`: the directory of the shares. */
-bool dump_is_due(const char *data, const char *site, time_t now);
+/* Writes `preamble` and the dump to a file, compressed and synced. Gives up when the file has not
+ * grown for five minutes, as when the site holds a table lock. -1 with a message printed. */
+int dump_write(const char *database, const char *socket, const char *preamble, int fd);
 
-/* All of it as SQL, to a descriptor. -1: not all; who failed has said why. */
-int dump_print(const char *site, const char *socket, int fd);
+/* For tend.c, until it calls nightly.h. */
+#include "services/database/dump_folder.h"
+#include "services/database/name.h"
+#define dump_is_due dump_folder_is_due
+static inline int dump_make(const char *data, const char *site, const char *socket, time_t now)
+{
+	char name[DATABASE_NAME_BYTES];
 
-/* Makes that one, as the share's user's file, and removes those that are too old. -1 with a message
- * printed: then there is none. */
-int dump_make(const char *data, const char *site, const char *socket, time_t now);
+	return name_of_database(socket, site, name) < 0
+		       ? -1
+		       : dump_folder_add(data, site, name, socket, now);
+}
 
 #endif

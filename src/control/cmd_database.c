@@ -3,8 +3,6 @@
  * server, and `access SITE` on any data or php node: lists the databases, writes one to standard
  * output, puts such a file into one. The work is done by MariaDB's own programs.
  */
-#include <fcntl.h>
-#include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +11,8 @@
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
-#include "services/database/foreign.h"
+#include "services/database/load.h"
+#include "services/database/name.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
@@ -76,56 +75,27 @@ static int list(bool json)
 	return answered > 0 ? EXIT_FINE : EXIT_NO;
 }
 
-/* As the site's own user: whatever the file says, it gets at no other site. */
-static pid_t start_loader(const char *site, int in)
+static int load(const char *site, const char *name, const char *file, bool force)
 {
 	struct node_identity identity;
-	char password[DATABASE_PASSWORD_BYTES], user[NAME_BYTES + 8];
-	static const char place[] = "--socket=" CLIENT_SOCKET;
-	const char *const loader[] = {CLIENT,	   "--no-defaults",
-				      "--sandbox", place,
-				      user,	   "--default-character-set=utf8mb4",
-				      site,	   NULL};
+	char password[DATABASE_PASSWORD_BYTES];
+	const struct load_request request = {.socket = CLIENT_SOCKET,
+					     .site = site,
+					     .database = name,
+					     .password = password,
+					     .file = file,
+					     .without_copy = force};
 
-	worker_load_identity(&identity);
-	database_password(identity.database_key, site, password);
-	sodium_memzero(&identity, sizeof(identity));
-	setenv("MYSQL_PWD", password, 1);
-	snprintf(user, sizeof(user), "--user=%s", site);
-	const pid_t pid = client_run(in, 1, loader);
-	unsetenv("MYSQL_PWD");
-	sodium_memzero(password, sizeof(password));
-	return pid;
-}
-
-static int load(const char *site, const char *file)
-{
-	/* Whatever is not compressed it passes on as it is. */
-	static const char *const unpack[] = {CLIENT_GZIP, "-dcf", NULL};
-	int plain[2], ours[2], from = file ? open(file, O_RDONLY | O_CLOEXEC) : 0;
-
-	if (from < 0 || pipe2(plain, O_CLOEXEC) < 0 || pipe2(ours, O_CLOEXEC) < 0)
-		fatal("read %s", file);
 	if (!file && isatty(0)) {
 		log_warnx("no FILE, and standard input is a terminal");
 		return EXIT_USAGE;
 	}
-	const pid_t loader = start_loader(site, ours[0]);
-	const pid_t unpacker = client_run(from, plain[1], unpack);
-	close(plain[1]);
-	close(ours[0]);
-	signal(SIGPIPE, SIG_IGN); /* a client that ends early has said why */
-	FILE *dump = fdopen(plain[0], "r"), *to = fdopen(ours[1], "w");
-	if (!dump || !to)
-		fatal("load");
-	const bool translated = foreign_copy(dump, to) == 0;
-	fclose(dump);
-	fclose(to);
-	const bool loaded = client_ended_well(loader), unpacked = client_ended_well(unpacker);
-	if (translated && loaded && unpacked)
-		return EXIT_FINE;
-	log_warnx("not all of it is loaded");
-	return EXIT_NO;
+	worker_load_identity(&identity);
+	database_password(identity.database_key, site, password);
+	sodium_memzero(&identity, sizeof(identity));
+	const int result = load_database(&request);
+	sodium_memzero(password, sizeof(password));
+	return result < 0 ? EXIT_NO : EXIT_FINE;
 }
 
 /* For the form of an application's installer, where its pages do not look by themselves. */
@@ -152,6 +122,11 @@ static int show_access(const char *site, bool json)
 	if (!has_key) {
 		log_warnx("this node's node.conf has no database-key: ask a data or a php node");
 		return EXIT_NO;
+	}
+	char name[DATABASE_NAME_BYTES];
+	if (name_published(site, name)) {
+		snprintf(variable[1], sizeof(variable[1]), "DB_NAME=%s", name);
+		snprintf(variable[2], sizeof(variable[2]), "DB_USER=%s", name);
 	}
 	if (json)
 		json_open(&first, NULL, '{');
@@ -191,8 +166,12 @@ int cmd_database(int argc, char **argv)
 		return EXIT_NO;
 	if (!*verb)
 		return list(options.json);
+	char name[DATABASE_NAME_BYTES];
+	if (name_of_database(CLIENT_SOCKET, site, name) < 0)
+		return EXIT_NO;
 	if (!dumps)
-		return load(site, options.arguments > 2 ? options.argument[2] : NULL);
+		return load(site, name, options.arguments > 2 ? options.argument[2] : NULL,
+			    options.force);
 	answer_is_whole();
-	return dump_print(site, CLIENT_SOCKET, 1) < 0;
+	return dump_print(name, CLIENT_SOCKET, 1) < 0;
 }

@@ -1,0 +1,373 @@
+#include "services/database/dump_filter.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "src/base/log.h"
+
+#define CREATED_BYTES_MAX (1 << 20)
+
+#define OBJECTS "table view trigger procedure function event sequence index"
+/* A name after one of these words is a table or another object, not a column. */
+#define BEFORE_OBJECT OBJECTS " from join into update exists references call tables"
+
+/* The same rules of comparison, by a later edition of Unicode's, without those of one language; and
+ * blanks at the end count, as they did. */
+static const char *const collations[][2] = {
+	{"0900_ai_ci", "utf8mb4_uca1400_nopad_ai_ci"},
+	{"0900_as_ci", "utf8mb4_uca1400_nopad_as_ci"},
+	{"0900_as_cs", "utf8mb4_uca1400_nopad_as_cs"},
+	{"0900_bin", "utf8mb4_nopad_bin"},
+};
+
+/* The first of these words from `token` on, or the statement's end. */
+static struct sql_token find(struct sql_reader *sql, struct sql_token token, const char *words)
+{
+	while (token.kind != SQL_END && !sql_is(sql, token, words))
+		token = sql_next(sql, token);
+	return token;
+}
+
+/* The first token after `token` that is none of these words. */
+static struct sql_token after(struct sql_reader *sql, struct sql_token token, const char *words)
+{
+	do
+		token = sql_next(sql, token);
+	while (sql_is(sql, token, words));
+	return token;
+}
+
+/* The y of `x.y`, for x; an empty token if no dot follows. */
+static struct sql_token member(struct sql_reader *sql, struct sql_token token)
+{
+	const struct sql_token dot = sql_next(sql, token);
+
+	return sql_is(sql, dot, ".") ? sql_next(sql, dot)
+				     : (struct sql_token){SQL_END, token.end, token.end};
+}
+
+/* Of CREATE, ALTER or DROP DATABASE: the token after its keywords. SQL_END for other statements. */
+static struct sql_token database_clause(struct sql_reader *sql)
+{
+	const struct sql_token object = after(sql, sql->first, "or replace");
+
+	if (!sql_is(sql, sql->first, "create alter drop") ||
+	    !sql_is(sql, object, "database schema"))
+		return (struct sql_token){.kind = SQL_END};
+	return after(sql, object, "if not exists");
+}
+
+static bool is_database_name(struct sql_reader *sql, struct sql_token token)
+{
+	return token.kind != SQL_END &&
+	       !sql_is(sql, token, "default character charset collate comment");
+}
+
+static bool is_created(const struct dump_filter *filter, const char *name)
+{
+	char framed[SQL_NAME_BYTES + 1] = "";
+
+	memcpy(framed + 1, name, strlen(name) + 1);
+	return filter->created &&
+	       memmem(filter->created, filter->created_bytes, framed, strlen(name) + 2);
+}
+
+/* ---- The first pass ---- */
+
+static bool is_system(const char *database)
+{
+	return strcasecmp(database, "information_schema") == 0 || strcmp(database, "mysql") == 0 ||
+	       strcmp(database, "performance_schema") == 0 || strcmp(database, "sys") == 0;
+}
+
+static void suggest_old(struct dump_filter *filter, const char *database)
+{
+	if (!filter->old[0] && !is_system(database))
+		snprintf(filter->old, sizeof(filter->old), "%s", database);
+}
+
+static void note_comment(struct dump_filter *filter, const char *text, size_t length)
+{
+	char line[SQL_NAME_BYTES], database[SQL_NAME_BYTES];
+
+	snprintf(line, sizeof(line), "%.*s", (int)(length < sizeof(line) ? length : sizeof(line)),
+		 text);
+	if (strstr(line, "-- MySQL dump ") == line || strstr(line, "-- MariaDB dump ") == line)
+		filter->missing = "the line \"-- Dump completed\"";
+	else if (strstr(line, "-- Dump completed") == line)
+		filter->missing = NULL;
+	else if (strstr(line, "-- phpMyAdmin SQL Dump") == line)
+		filter->php_my_admin = true;
+	else if (sscanf(line, "-- Host: %*s Database: %255[^\r]", database) == 1 ||
+		 sscanf(line, "-- Database: `%255[^`]", database) == 1)
+		suggest_old(filter, database);
+}
+
+/* A dump without comments is recognized by SQL_NOTES: it saves that first and restores it last. */
+static void note_frame(struct dump_filter *filter, struct sql_reader *sql)
+{
+	bool versioned = false;
+
+	for (struct sql_token token = {0}; token.end < sql->first.at;) {
+		token = sql_token(sql, token.end);
+		versioned |= token.kind == SQL_MARK;
+		if (token.kind == SQL_COMMENT)
+			note_comment(filter, sql->text + token.at, token.end - token.at);
+	}
+	if (filter->php_my_admin && sql_is(sql, sql->first, "start commit"))
+		filter->missing = sql_is(sql, sql->first, "start") ? "COMMIT" : NULL;
+	if (!versioned || !sql_is(sql, sql->first, "set"))
+		return;
+	const struct sql_token notes = find(sql, sql->first, "old_sql_notes");
+	if (notes.kind != SQL_END && !sql_is(sql, sql_next(sql, notes), "="))
+		filter->missing = NULL;
+	else if (notes.kind != SQL_END && !filter->missing)
+		filter->missing = "SET SQL_NOTES=@OLD_SQL_NOTES";
+}
+
+/* False: the statement is about a second database. */
+static bool note_database(struct dump_filter *filter, struct sql_reader *sql)
+{
+	const bool uses = sql_is(sql, sql->first, "use");
+	const struct sql_token token = uses ? sql_next(sql, sql->first) : database_clause(sql);
+	char name[SQL_NAME_BYTES];
+
+	if (!is_database_name(sql, token) || !sql_name(sql, token, name))
+		return true;
+	if (uses && !filter->used)
+		filter->old[0] = '\0';
+	filter->used |= uses;
+	suggest_old(filter, name);
+	if (strcmp(name, filter->old) == 0 || sql_is(sql, sql->first, "drop"))
+		return true;
+	log_warnx("line %lu: found a second database, expected a dump of one", sql->line);
+	return false;
+}
+
+static void add_created(struct dump_filter *filter, const char *name)
+{
+	const size_t at = filter->created_bytes ? filter->created_bytes : 1;
+	const size_t bytes = at + strlen(name) + 1;
+	char *larger = bytes > CREATED_BYTES_MAX ? NULL : realloc(filter->created, bytes);
+
+	if (!larger)
+		return; /* a reference that is not adapted fails with the server's message */
+	larger[0] = '\0';
+	memcpy(larger + at, name, bytes - at);
+	filter->created = larger;
+	filter->created_bytes = bytes;
+}
+
+/* A dump that never names its database may show the name in a view: `old`.`table`.`column`, or
+ * FROM `old`.`table`, of a table that the dump itself creates. */
+static void note_created(struct dump_filter *filter, struct sql_reader *sql)
+{
+	const struct sql_token object = find(sql, sql->first, OBJECTS);
+	struct sql_token token = after(sql, object, "if not exists"), before = object;
+	char name[SQL_NAME_BYTES];
+
+	if (sql_name(sql, member(sql, token), name) || sql_name(sql, token, name))
+		add_created(filter, name);
+	if (!sql_is(sql, object, "view"))
+		return;
+	for (; !filter->old[0] && token.kind != SQL_END; token = after(sql, token, "(")) {
+		const struct sql_token table = member(sql, token);
+		if (sql_name(sql, table, name) && is_created(filter, name) &&
+		    (sql_is(sql, before, "from join") || member(sql, table).kind != SQL_END) &&
+		    sql_name(sql, token, name))
+			suggest_old(filter, name);
+		before = token;
+	}
+}
+
+static bool note_statement(struct dump_filter *filter, struct sql_reader *sql)
+{
+	filter->has_statement |= sql->first.kind != SQL_END;
+	note_frame(filter, sql);
+	if (sql_is(sql, sql->first, "create"))
+		note_created(filter, sql);
+	return note_database(filter, sql);
+}
+
+/* sql_read, which also follows the sql_mode in which a backslash is a plain character. */
+static int read_statement(struct sql_reader *sql)
+{
+	static const char mode[] = "NO_BACKSLASH_ESCAPES";
+
+	if (sql_is(sql, sql->first, "set") && find(sql, sql->first, "sql_mode").kind != SQL_END)
+		sql->raw_strings = memmem(sql->text + sql->first.at, sql->length - sql->first.at,
+					  mode, strlen(mode)) != NULL;
+	return sql_read(sql);
+}
+
+int dump_filter_check(struct dump_filter *filter, FILE *from)
+{
+	struct sql_reader sql = {.from = from, .limit = filter->statement_limit};
+	int more;
+
+	while ((more = read_statement(&sql)) > 0 && note_statement(filter, &sql))
+		;
+	sql_reader_free(&sql);
+	if (more != 0)
+		return -1;
+	if (filter->missing)
+		log_warnx("line %lu: the dump is cut off: found the end of the file, expected %s",
+			  sql.line, filter->missing);
+	else if (!filter->has_statement)
+		log_warnx("found no statement, expected SQL: the dump is empty");
+	return filter->has_statement && !filter->missing ? 0 : -1;
+}
+
+/* ---- The second pass ---- */
+
+struct output {
+	struct sql_reader *sql;
+	FILE *to;
+	size_t done; /* of the statement's text */
+};
+
+static void copy_until(struct output *out, size_t end)
+{
+	fwrite(out->sql->text + out->done, 1, end - out->done, out->to);
+	out->done = end;
+}
+
+/* Writes `text` in place of a range, and keeps the range's line breaks. */
+static void replace(struct output *out, size_t at, size_t end, const char *text)
+{
+	copy_until(out, at);
+	fputs(text, out->to);
+	for (; out->done < end; out->done++)
+		if (out->sql->text[out->done] == '\n')
+			putc('\n', out->to);
+}
+
+/* MariaDB's name for a collation of MySQL 8; NULL for all other names. */
+static const char *collation_of(const char *name)
+{
+	const size_t length = strlen(name);
+
+	if (strncasecmp(name, "utf8mb4_", strlen("utf8mb4_")) != 0)
+		return NULL;
+	for (size_t i = 0; i < sizeof(collations) / sizeof(collations[0]); i++) {
+		const size_t end = strlen(collations[i][0]);
+		if (length > end && strcasecmp(name + length - end, collations[i][0]) == 0)
+			return collations[i][1];
+	}
+	return NULL;
+}
+
+/* Removes `DEFINER=NAME@HOST ` from the head of a statement. Returns the token after it. */
+static struct sql_token remove_definer(struct output *out)
+{
+	struct sql_reader *sql = out->sql;
+	const struct sql_token definer = find(sql, sql->first, "definer " OBJECTS);
+	struct sql_token last = sql_next(sql, definer);
+
+	if (!sql_is(sql, definer, "definer") || !sql_is(sql, last, "="))
+		return sql->first;
+	last = sql_next(sql, last);
+	/* A host without quotes has several tokens. */
+	while (sql_is(sql, sql_next(sql, last), "@ . - ("))
+		last = sql_next(sql, sql_next(sql, last));
+	replace(out, definer.at, last.end + (last.end < sql->length && sql->text[last.end] == ' '),
+		"");
+	return sql_next(sql, last);
+}
+
+/* Whether the x of `x.y` is the old database, and not a table or alias of the same name. */
+static bool is_old_database(const struct dump_filter *filter, struct sql_reader *sql,
+			    struct sql_token before, struct sql_token token)
+{
+	const struct sql_token object = member(sql, token);
+	char name[SQL_NAME_BYTES];
+
+	if (sql_is(sql, before, ". @") || !sql_name(sql, object, name))
+		return false;
+	if (sql_is(sql, sql_next(sql, object), ". ("))
+		return true;
+	const bool expected = sql_is(sql, before, BEFORE_OBJECT), known = is_created(filter, name);
+	return is_created(filter, filter->old) ? expected && known : expected || known;
+}
+
+static void adapt_names(const struct dump_filter *filter, struct output *out,
+			struct sql_token token)
+{
+	struct sql_reader *sql = out->sql;
+	struct sql_token before = {0};
+	char name[SQL_NAME_BYTES];
+
+	for (; token.kind != SQL_END; before = token, token = after(sql, token, "( =")) {
+		const bool is_value = token.kind == SQL_STRING &&
+				      !sql_is(sql, before, "collate collation_connection");
+		if (is_value || !sql_name(sql, token, name))
+			continue;
+		const char *collation = collation_of(name);
+		if (collation && token.kind != SQL_NAME) {
+			replace(out, token.at, token.end, collation);
+		} else if (strcmp(name, filter->old) == 0 &&
+			   is_old_database(filter, sql, before, token)) {
+			snprintf(name, sizeof(name), "`%s`", filter->database);
+			replace(out, token.at, token.end, name);
+		}
+	}
+}
+
+/* Of CREATE and ALTER DATABASE, the character set and the collation apply to the site's. */
+static void adapt_database(struct output *out, struct sql_token token)
+{
+	struct sql_reader *sql = out->sql;
+	char text[3 * SQL_NAME_BYTES] = "", charset[SQL_NAME_BYTES], collation[SQL_NAME_BYTES];
+
+	sql_name(sql, after(sql, find(sql, token, "set charset"), "="), charset);
+	sql_name(sql, after(sql, find(sql, token, "collate"), "="), collation);
+	const char *ours = collation_of(collation);
+	if (*charset || *collation)
+		snprintf(text, sizeof(text), "ALTER DATABASE%s%s%s%s%s",
+			 *charset ? " CHARACTER SET " : "", charset, *collation ? " COLLATE " : "",
+			 ours ? ours : collation, sql->delimiter);
+	replace(out, 0, sql->first.at, "");
+	replace(out, sql->first.at, sql->length, text);
+}
+
+static bool is_left_out(struct sql_reader *sql)
+{
+	return sql_is(sql, sql->first, "use") ||
+	       (sql_is(sql, sql->first, "set") &&
+		sql_is(sql, after(sql, sql->first, "@ . global session"),
+		       "gtid_purged sql_log_bin mysqldump_temp_log_bin"));
+}
+
+static void adapt_statement(const struct dump_filter *filter, struct sql_reader *sql, FILE *to)
+{
+	struct output out = {sql, to, 0};
+
+	if (sql->first.kind == SQL_END || sql_is(sql, sql->first, "delimiter"))
+		copy_until(&out, sql->length);
+	else if (is_left_out(sql))
+		replace(&out, 0, sql->length, "");
+	else if (database_clause(sql).kind != SQL_END)
+		adapt_database(&out, database_clause(sql));
+	else if (sql_is(sql, sql->first, "create alter"))
+		adapt_names(filter, &out, remove_definer(&out));
+	else
+		adapt_names(filter, &out, sql->first);
+	copy_until(&out, sql->length);
+}
+
+int dump_filter_copy(struct dump_filter *filter, FILE *from, FILE *to)
+{
+	struct sql_reader sql = {.from = from, .limit = filter->statement_limit};
+	int more;
+
+	while ((more = read_statement(&sql)) > 0 && !ferror(to))
+		adapt_statement(filter, &sql, to);
+	sql_reader_free(&sql);
+	return more == 0 && fflush(to) == 0 ? 0 : -1;
+}
+
+void dump_filter_free(struct dump_filter *filter)
+{
+	free(filter->created);
+}

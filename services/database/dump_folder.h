@@ -1,0 +1,20 @@
+/*
+ * A site's nightly dumps, SITE/.database/YYYY-MM-DD.sql.gz, kept for a week. The writer is root and
+ * the site can change the folder at any time: no link is followed and no existing file is opened.
+ * `data` is the directory of the sites.
+ */
+#ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_FOLDER_H
+#define SUPERVISOR_SERVICES_DATABASE_DUMP_FOLDER_H
+
+#include <stdbool.h>
+#include <time.h>
+
+/* Whether the night before `now` has no dump yet. */
+bool dump_folder_is_due(const char *data, const char *site, time_t now);
+
+/* Writes that dump as a file of the site's user, then removes the old ones. -1 with a message
+ * printed: the older dumps are all still there. */
+int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
+		    time_t now);
+
+#endif
