@@ -52,7 +52,7 @@ static const struct verb verbs[] = {
 	{"database", cmd_database, "", "the sites' databases"},
 	{"database", cmd_database, "access SITE", "where it is, and its password"},
 	{"database", cmd_database, "dump SITE", "write one to standard output"},
-	{"database", cmd_database, "load SITE [FILE]", "put such a file into one"},
+	{"database", cmd_database, "load SITE [FILE] [--force]", "put such a file into one"},
 	{"certificate", cmd_certificate, "", "the sites' certificates, and until when"},
 	{"certificate", cmd_certificate, "put SITE [FILE...]", "take one's own: its key and chain"},
 	{"certificate", cmd_certificate, "remove SITE", "do without one's own again"},
