@@ -16,15 +16,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/certificates/order.h"
 #include "services/certificates/pair.h"
+#include "services/certificates/renewal.h"
 #include "services/lighttpd/site.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/control/client.h"
+#include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	     15000
@@ -38,22 +41,25 @@
 #define PAUSE_MAX_MS   (8 * 60 * 60 * 1000ull)
 #define ASK_MS	       2000
 #define WARN_S	       (14 * 86400) /* before the end of one that nobody renews */
-#define TEXT_BYTES     400
+#define TEXT_BYTES     ALARM_BYTES
 
 /* That the authority gave no certificate. */
 struct refusal {
 	uint64_t pause_ms, until_ms; /* it is not asked again before; 0: it did not refuse */
-	time_t until;
+	time_t at, until;
+	enum renewal_stage stage; /* of the site's certificate then; the next one ends the pause */
+	char names[PAIR_WHY_BYTES]; /* that it refused, as far as is known and they fit */
 };
 
 struct keeper {
 	const struct cluster *cluster;
-	const char *store, *authority, *contact;
+	const char *store, *authority, *contact, *binding;
 	bool alone;
 	uint64_t ours_ms;		     /* since when; 0: another node looks after them */
 	uint64_t next_ms;		     /* when they have to be looked at */
 	struct timespec changed[PAIR_KINDS]; /* the directories' times, when that was last done */
 	struct refusal refusal[CLUSTER_SHARES_MAX], silence; /* of a site; of all */
+	time_t looked[CLUSTER_SHARES_MAX];		     /* see struct renewal; 0: not yet */
 	char missing[TEXT_BYTES], alarm[TEXT_BYTES];
 };
 
@@ -127,13 +133,15 @@ static bool is_ours(const struct keeper *keeper)
 	return wanted.held;
 }
 
-/* A host name that nobody has written down. */
-static bool is_implied(const struct cluster_share *share, const char *host)
+/* The one of `names` that nobody has written down, or NULL. */
+static const char *implied_name(const struct cluster_share *share, const struct words *names)
 {
+	const char *host = names->count > 1 ? names->word[1] : "";
+
 	for (size_t i = 0; i < share->names.count; i++)
 		if (strcmp(share->names.word[i], host) == 0)
-			return false;
-	return strncmp(host, "www.", 4) == 0 && strcmp(host + 4, share->name) == 0;
+			return NULL;
+	return strncmp(host, "www.", 4) == 0 && strcmp(host + 4, share->host) == 0 ? host : NULL;
 }
 
 /* Whether it will do: it is whole, and its time is not over. */
@@ -187,25 +195,25 @@ static void look_again_in(struct keeper *keeper, uint64_t ms)
 		keeper->next_ms = loop_now_ms() + ms;
 }
 
-/* A third of its time before it ends, or when it lacks a name: but the one with "www." that nobody
- * has asked for, and which may lead nowhere. */
-static bool is_order_due(struct keeper *keeper, const struct cluster_share *share,
-			 const struct words *names)
+/* What the site has of the authority now. It is looked at again when that begins to age. */
+static struct renewal read_renewal(struct keeper *keeper, struct arena *arena,
+				   const struct cluster_share *share, const char *implied)
 {
 	char path[PAIR_PATH_BYTES], why[PAIR_WHY_BYTES];
-	struct arena arena = {0};
-	const time_t now = time(NULL);
-	struct pair pair;
+	time_t *looked = &keeper->looked[share - keeper->cluster->share];
+	struct renewal renewal = {.implied = implied, .now = time(NULL)};
 
+	renewal.looked = *looked ? *looked : renewal.now;
+	*looked = renewal.now;
+	pair_renewal_path(path, keeper->store, share->name);
+	renewal.forced = access(path, F_OK) == 0;
 	pair_path(path, keeper->store, share->name, PAIR_ACME);
-	bool due = access(path, F_OK) < 0 || !pair_read(&arena, path, &pair, why);
-	const time_t renewal = due ? now : pair.until - (pair.until - pair.from) / 3;
-	for (size_t i = 0; !due && i < names->count; i++)
-		due = !pair_covers(&pair, names->word[i]) && !is_implied(share, names->word[i]);
-	if (!due && renewal > now)
-		look_again_in(keeper, (uint64_t)(renewal - now) * 1000);
-	arena_free(&arena);
-	return due || renewal <= now;
+	if (access(path, F_OK) == 0 && !pair_read(arena, path, &renewal.present, why))
+		renewal.present = (struct pair){0};
+	if (renewal_next_stage(&renewal) > 0)
+		look_again_in(keeper,
+			      (uint64_t)(renewal_next_stage(&renewal) - renewal.now) * 1000);
+	return renewal;
 }
 
 static void refuse(struct refusal *refusal, uint64_t least_ms)
@@ -214,71 +222,107 @@ static void refuse(struct refusal *refusal, uint64_t least_ms)
 			    : refusal->pause_ms < PAUSE_MAX_MS ? refusal->pause_ms * 2
 							       : PAUSE_MAX_MS;
 	refusal->until_ms = loop_now_ms() + refusal->pause_ms;
-	refusal->until = time(NULL) + (time_t)(refusal->pause_ms / 1000);
+	refusal->at = time(NULL);
+	refusal->until = refusal->at + (time_t)(refusal->pause_ms / 1000);
 }
 
 static bool show_changes(void *owner);
 
-/* With all names first, then without the one that may lead nowhere. */
+/* With all names first, then without those that it refuses: see renewal.h. */
 static enum order_end ask_authority(struct keeper *keeper, const struct cluster_share *share,
-				    struct words names)
+				    const struct renewal *renewal, struct words names,
+				    struct refusal *refusal)
 {
 	const struct order order = {.authority = keeper->authority,
 				    .contact = keeper->contact,
+				    .binding = keeper->binding,
 				    .store = keeper->store,
 				    .may_go_on = show_changes,
 				    .owner = keeper};
 	char path[PAIR_PATH_BYTES];
+	const char *refused;
+	enum order_end end;
 
 	pair_path(path, keeper->store, share->name, PAIR_ACME);
 	worker_status("%s: asking %s for a certificate", share->name, keeper->authority);
 	log_info("%s: asking %s for a certificate", share->name, keeper->authority);
-	const enum order_end end = order_get(&order, &names, path);
-	if (end != ORDER_REFUSED || names.count < 2 || !is_implied(share, names.word[1]) ||
-	    !is_ours(keeper))
-		return end;
-	log_info("%s: asking without %s", share->name, names.word[1]);
-	names.count--;
-	memmove(names.word + 1, names.word + 2, (names.count - 1) * sizeof(*names.word));
-	return order_get(&order, &names, path);
+	refusal->names[0] = '\0';
+	while ((end = order_get(&order, &names, path, &refused)) == ORDER_REFUSED) {
+		const size_t used = strlen(refusal->names);
+		if (refused && renewal_needs(renewal, refused))
+			snprintf(refusal->names + used, sizeof(refusal->names) - used, "%s %s",
+				 used > 0 ? "," : " for", refused);
+		if (!is_ours(keeper) || !renewal_narrow(renewal, &names, refused))
+			break;
+		log_info("%s: asking without %s", share->name,
+			 refused ? refused : "the doubtful names");
+	}
+	return end;
+}
+
+/* How long the authority is not asked for this site yet; 0: it may be. */
+static uint64_t pause_left(struct keeper *keeper, const struct cluster_share *share,
+			   const struct renewal *renewal, struct refusal *refusal)
+{
+	const uint64_t now_ms = loop_now_ms();
+	/* The other node may need a moment to see that it is not its turn any more. */
+	const uint64_t earliest_ms = keeper->alone ? 0 : keeper->ours_ms + SETTLE_MS;
+	char path[PAIR_PATH_BYTES];
+	struct stat st;
+
+	if (keeper->silence.until_ms > now_ms) {
+		*refusal = keeper->silence;
+		return refusal->until_ms - now_ms;
+	}
+	pair_renewal_path(path, keeper->store, share->name);
+	const bool newly_forced =
+		stat(path, &st) == 0 && st.st_mtime > refusal->at && st.st_mtime <= time(NULL);
+	if (refusal->until_ms > now_ms && refusal->stage == renewal_stage(renewal) && !newly_forced)
+		return refusal->until_ms - now_ms;
+	return earliest_ms > now_ms ? earliest_ms - now_ms : 0;
 }
 
 /* Whether there is a new one. */
-static bool renew(struct keeper *keeper, const struct cluster_share *share,
-		  const struct words *names)
+static bool renew(struct keeper *keeper, struct arena *arena, const struct cluster_share *share,
+		  const struct words *all)
 {
 	struct refusal *refusal = &keeper->refusal[share - keeper->cluster->share];
-	const uint64_t now_ms = loop_now_ms();
+	struct renewal renewal = read_renewal(keeper, arena, share, implied_name(share, all));
+	char path[PAIR_PATH_BYTES];
+	struct words names;
 
-	if (names->count == 0 || !is_order_due(keeper, share, names)) {
+	if (!order_names(arena, all, &names) || !renewal_is_due(&renewal, &names)) {
 		*refusal = (struct refusal){0};
 		return false;
 	}
-	if (keeper->silence.until_ms > now_ms)
-		*refusal = keeper->silence;
-	/* The other node may need a moment to see that it is not its turn any more. */
-	const uint64_t earliest_ms = keeper->alone ? 0 : keeper->ours_ms + SETTLE_MS;
-	if (refusal->until_ms > now_ms || earliest_ms > now_ms) {
-		look_again_in(keeper, refusal->until_ms > now_ms ? refusal->until_ms - now_ms
-								 : earliest_ms - now_ms);
+	const uint64_t pause_ms = pause_left(keeper, share, &renewal, refusal);
+	if (pause_ms > 0) {
+		look_again_in(keeper, pause_ms);
 		return false;
 	}
-	const enum order_end end = ask_authority(keeper, share, *names);
-	if (end != ORDER_SILENT)
-		keeper->silence = (struct refusal){0};
-	if (end == ORDER_DONE) {
-		*refusal = (struct refusal){0};
-		look_again_in(keeper, 0); /* for the time of the next one */
-		return true;
-	}
+	const enum order_end end = ask_authority(keeper, share, &renewal, names, refusal);
 	if (end == ORDER_SILENT) {
 		refuse(&keeper->silence, SILENCE_MIN_MS);
 		*refusal = keeper->silence;
+		look_again_in(keeper, refusal->pause_ms);
+		return false;
+	}
+	keeper->silence = (struct refusal){0};
+	pair_renewal_path(path, keeper->store, share->name);
+	if (end == ORDER_DONE && renewal.forced)
+		unlink(path);
+	renewal = read_renewal(keeper, arena, share, renewal.implied);
+	renewal.looked = renewal.now;
+	if (!order_names(arena, all, &names) || !renewal_is_due(&renewal, &names)) {
+		*refusal = (struct refusal){0};
 	} else {
 		refuse(refusal, PAUSE_MIN_MS);
+		/* One that is old on arrival is renewed at once. */
+		refusal->stage = end == ORDER_DONE ? RENEWAL_FRESH : renewal_stage(&renewal);
+		look_again_in(keeper,
+			      refusal->stage == renewal_stage(&renewal) ? refusal->pause_ms : 0);
 	}
-	look_again_in(keeper, refusal->pause_ms);
-	return false;
+	return end == ORDER_DONE;
 }
 
 /* What a person has to know of a site. */
@@ -286,18 +330,17 @@ static void tell(struct keeper *keeper, const struct cluster_share *share,
 		 const struct choice *choice)
 {
 	const struct refusal *refusal = &keeper->refusal[share - keeper->cluster->share];
-	char day[16], text[PAIR_WHY_BYTES];
+	char day[16], text[2 * PAIR_WHY_BYTES];
 	struct tm tm;
 
 	if (choice->problem[0])
 		complain(keeper, share->name, choice->problem);
 	if (refusal->until_ms > 0 && choice->kind != PAIR_OWN) {
 		gmtime_r(&refusal->until, &tm);
-		strftime(
-			text, sizeof(text),
-			"the authority gave no certificate, the log says why; asked again at %H:%M "
-			"UTC",
-			&tm);
+		snprintf(text, sizeof(text),
+			 "the authority gave no certificate%s, the log says why; asked again at "
+			 "%02d:%02d UTC",
+			 refusal->names, tm.tm_hour, tm.tm_min);
 		complain(keeper, share->name, text);
 	} else if (choice->kind >= PAIR_SELF_SIGNED && share->https_only) {
 		complain(keeper, share->name,
@@ -310,18 +353,17 @@ static void tell(struct keeper *keeper, const struct cluster_share *share,
 /* At first it is only shown what is there: an authority may take its time. */
 static void tend(struct keeper *keeper, const struct cluster_share *share, bool ask)
 {
-	struct words names = {0}, asked;
+	struct words names = {0};
 	struct arena arena = {0};
 	struct choice choice;
 
-	if (!site_names(&arena, keeper->cluster, share, &names) ||
-	    !order_names(&arena, &names, &asked)) {
+	if (!site_names(&arena, keeper->cluster, share, &names)) {
 		log_warn("%s", share->name);
 		arena_free(&arena);
 		return;
 	}
 	choose(keeper, share->name, &names, &choice);
-	if (ask && choice.kind != PAIR_OWN && renew(keeper, share, &asked))
+	if (ask && choice.kind != PAIR_OWN && renew(keeper, &arena, share, &names))
 		choose(keeper, share->name, &names, &choice);
 	arena_free(&arena);
 	if (ask || !keeper->authority)
@@ -391,6 +433,7 @@ int certificates_worker(int argc, char **argv)
 	static struct keeper keeper;
 	struct worker_context context;
 	char own[PAIR_PATH_BYTES];
+	const char *binding = getenv("ACME_EAB");
 	const bool alone = argc > 1 && strcmp(argv[1], "alone") == 0;
 
 	if (argc < 3 || argc > 5 || argv[2][0] != '/' || strlen(argv[2]) > PAIR_PATH_BYTES / 2 ||
@@ -403,7 +446,11 @@ int certificates_worker(int argc, char **argv)
 				 .alone = alone,
 				 .store = argv[2],
 				 .authority = argc > 3 ? argv[3] : NULL,
-				 .contact = argc > 4 ? argv[4] : NULL};
+				 .contact = argc > 4 ? argv[4] : NULL,
+				 .binding = binding ? strdup(binding) : NULL};
+	/* No program that is started inherits the secret, or a capability. */
+	unsetenv("ACME_EAB");
+	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 	const uint64_t start_ms = loop_now_ms();
 	const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	snprintf(own, sizeof(own), "%s/%s", keeper.store, pair_kinds[PAIR_OWN]);

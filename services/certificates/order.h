@@ -1,8 +1,4 @@
-/*
- * Certificates of an authority that speaks ACME (RFC 8555), by Debian's uacme. The authority looks
- * for an answer at http://HOST/.well-known/acme-challenge/TOKEN: uacme has this program put it into
- * STORE/challenge/TOKEN, from where every web node answers.
- */
+/* Certificates of an authority that speaks ACME (RFC 8555), by Debian's uacme. */
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_ORDER_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_ORDER_H
 
@@ -13,11 +9,11 @@
 /* By a link of this name uacme starts this program, as its hook. */
 #define ORDER_HOOK_NAME "acme-hook"
 #define ORDER_PLACE	"/run/certificates"
-#define ORDER_CHALLENGE "challenge"
 
 struct order {
 	const char *authority; /* the address of its directory */
 	const char *contact;   /* whom it writes to; NULL: nobody */
+	const char *binding;   /* to an external account, KEYID:KEY; NULL: none */
 	const char *store;
 	/* Called each second meanwhile. False: another node has taken over. */
 	bool (*may_go_on)(void *owner);
@@ -34,10 +30,16 @@ enum order_end {
  * In the arena; false: out of memory. */
 bool order_names(struct arena *arena, const struct words *names, struct words *out);
 
-/* Gets a certificate for these names into the file `path`. The log says why it did not. */
-enum order_end order_get(const struct order *order, const struct words *names, const char *path);
+/*
+ * Gets a certificate for these names, with a new key, into the file `path`. The log says why it did
+ * not. *refused: the one of `names` that it failed at; NULL if that is not known.
+ */
+enum order_end order_get(const struct order *order, const struct words *names, const char *path,
+			 const char **refused);
+/* The one of `names` that the authority will not issue for, by uacme's messages; or NULL. */
+const char *order_rejected_name(const char *messages, const struct words *names);
 
-/* The hook: METHOD TYPE IDENTIFIER TOKEN ANSWER. */
+/* The hook: METHOD TYPE IDENTIFIER TOKEN RESPONSE. See challenge.h. */
 int order_hook(int argc, char **argv);
 
 #endif

@@ -12,10 +12,16 @@
 #include "src/config/lines.h"
 #include "src/worker/worker.h"
 
-#define OPENSSL	  "/usr/bin/openssl"
-#define VALID_FOR "3650" /* days: nobody trusts it anyway */
+#define OPENSSL		"/usr/bin/openssl"
+#define COMMON_NAME_MAX 64     /* RFC 5280 */
+#define VALID_FOR	"3650" /* days: nobody trusts it anyway */
 
 const char *const pair_kinds[PAIR_KINDS] = {"own", "acme", "self-signed"};
+
+void pair_renewal_path(char path[PAIR_PATH_BYTES], const char *store, const char *site)
+{
+	snprintf(path, PAIR_PATH_BYTES, "%s/%s/%s.renew", store, pair_kinds[PAIR_ACME], site);
+}
 
 void pair_path(char path[PAIR_PATH_BYTES], const char *store, const char *site, enum pair_kind kind)
 {
@@ -77,8 +83,8 @@ bool pair_read(struct arena *arena, const char *path, struct pair *pair, char wh
 					   "-noout",   "-issuer",  "-startdate", "-enddate",
 					   "-dateopt", "iso_8601", "-ext",	 "subjectAltName",
 					   "-pubkey",  NULL};
-	const char *const key[] = {OPENSSL,   "pkey",  "-in",	  path,
-				   "-passin", "pass:", "-pubout", NULL};
+	const char *const key[] = {OPENSSL, "pkey",    "-in",	    path, "-passin",
+				   "pass:", "-pubout", "-text_pub", NULL};
 	size_t length;
 
 	*pair = (struct pair){0};
@@ -89,9 +95,15 @@ bool pair_read(struct arena *arena, const char *path, struct pair *pair, char wh
 	if (!its_key)
 		return wrong(why, "found no private key in PEM without a password, expected one");
 	const char *public = strstr(text, begin);
-	if (!public || strcmp(public, its_key) != 0)
+	if (!public || strncmp(public, its_key, strlen(public)) != 0)
 		return wrong(why, "the first certificate is not that of the private key: expected "
 				  "the site's own first, then those of its authorities");
+	/* lighttpd starts with such a key, but completes no handshake. */
+	const long bits = strtol(line_of(its_key, "Public-Key: (", &length), NULL, 10);
+	if (length > 0 && bits < (strstr(its_key, "\nModulus:") ? 2048 : 256))
+		return wrong(
+			why,
+			"found a key that is too small, expected RSA of 2048 bits or EC of 256");
 	const char *issuer = line_of(text, "issuer=", &length);
 	snprintf(pair->issuer, sizeof(pair->issuer), "%.*s", (int)length, issuer);
 	pair->from = time_of(text, "notBefore=");
@@ -130,36 +142,55 @@ int pair_write(const char *path, const char *text, size_t length, gid_t group)
 	return good ? 0 : -1;
 }
 
+/* A new key, and behind it a request for these names, or a self-signed certificate. NULL: failed. */
+static char *make(struct arena *arena, const struct words *names, bool self_signed)
+{
+	const char *all = "subjectAltName=", *subject = "/";
+
+	for (size_t i = 0; all && i < names->count; i++)
+		all = arena_printf(arena, "%s%sDNS:%s", all, i > 0 ? "," : "", names->word[i]);
+	if (strlen(names->word[0]) <= COMMON_NAME_MAX)
+		subject = arena_printf(arena, "/CN=%s", names->word[0]);
+	const char *const argument[] = {
+		OPENSSL,   "req",     "-config",  "/dev/null",
+		"-newkey", "ec",      "-pkeyopt", "ec_paramgen_curve:prime256v1",
+		"-nodes",  "-keyout", "-",	  "-subj",
+		subject,   "-addext", all,	  self_signed ? "-x509" : NULL,
+		"-days",   VALID_FOR, NULL};
+	return subject && all ? ask(arena, argument) : NULL;
+}
+
 int pair_make(const char *path, const struct words *names)
 {
 	struct arena arena = {0};
-	char *all = NULL;
-	size_t bytes = 0;
-	int result = -1;
-	FILE *list = open_memstream(&all, &bytes);
+	const char *text = make(&arena, names, true);
+	const int result = text ? pair_write(path, text, strlen(text), 0) : -1;
 
-	if (!list)
-		return -1;
-	fputs("subjectAltName=", list);
-	for (size_t i = 0; i < names->count; i++)
-		fprintf(list, "%sDNS:%s", i > 0 ? "," : "", names->word[i]);
-	fclose(list);
-	const char *subject = arena_printf(&arena, "/CN=%s", names->word[0]);
-	const char *const make[] = {OPENSSL,	 "req",	     "-config",
-				    "/dev/null", "-x509",    "-newkey",
-				    "ec",	 "-pkeyopt", "ec_paramgen_curve:prime256v1",
-				    "-nodes",	 "-keyout",  "-",
-				    "-subj",	 subject,    "-addext",
-				    all,	 "-days",    VALID_FOR,
-				    NULL};
-	const char *text = subject && all ? ask(&arena, make) : NULL;
-	if (text)
-		result = pair_write(path, text, strlen(text), 0);
-	else
+	if (!text)
 		log_warnx("no self-signed certificate for %s", names->word[0]);
-	free(all);
 	arena_free(&arena);
 	return result;
+}
+
+bool pair_make_request(struct arena *arena, const struct words *names, const char **key,
+		       const char **request)
+{
+	const char *text = make(arena, names, false);
+
+	*request = text ? strstr(text, "-----BEGIN CERTIFICATE REQUEST-----") : NULL;
+	*key = *request ? arena_strndup(arena, text, (size_t)(*request - text)) : NULL;
+	return *key;
+}
+
+char *pair_make_account_key(struct arena *arena)
+{
+	const char *const argument[] = {OPENSSL,      "genpkey", "-config", "/dev/null",
+					"-algorithm", "RSA",	 NULL};
+	char *key = ask(arena, argument);
+
+	if (!key)
+		log_warnx("no key for an account");
+	return key;
 }
 
 const char *pair_day(time_t time, char day[16])

@@ -32,6 +32,8 @@ struct pair {
 /* STORE/KIND/SITE.pem */
 void pair_path(char path[PAIR_PATH_BYTES], const char *store, const char *site,
 	       enum pair_kind kind);
+/* STORE/acme/SITE.renew: while it is there, an operator wants a new certificate. */
+void pair_renewal_path(char path[PAIR_PATH_BYTES], const char *store, const char *site);
 extern const char *const pair_kinds[PAIR_KINDS]; /* names of their directories */
 
 /* False: `why` says what is wrong with it. Whether its time has come, or is over, is not asked. */
@@ -43,7 +45,13 @@ bool pair_covers(const struct pair *pair, const char *host);
  * only root reads. -1 with a message printed. */
 int pair_make(const char *path, const struct words *names);
 
-/* Such a file, whole from its first moment. Likewise; `group`, if it is not 0, may read it too. */
+/* A new key, and a request for a certificate of it for these names: PEM, in the arena. */
+bool pair_make_request(struct arena *arena, const struct words *names, const char **key,
+		       const char **request);
+/* A new key for an ACME account, likewise. NULL with a message printed. */
+char *pair_make_account_key(struct arena *arena);
+
+/* Such a file, whole from its first moment. -1 with a message printed; `group`, if it is not 0, may read it too. */
 int pair_write(const char *path, const char *text, size_t length, gid_t group);
 
 /* "2026-12-22" */

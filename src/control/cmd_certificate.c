@@ -1,7 +1,7 @@
 /*
- * supervisor certificate [put SITE [FILE…] | remove SITE] [--json], on a data node: lists the
+ * supervisor certificate [put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
  * sites' certificates; takes one of the operator's own, a key and its chain in PEM, or gives that
- * up. The service certificates then shows it to visitors.
+ * up; has those replaced that the cluster gets itself. The service certificates then shows it to visitors.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -215,6 +215,27 @@ static int remove_own(const struct place *place, const struct cluster_share *sha
 	return EXIT_NO;
 }
 
+/* After a key has leaked: both kinds that the service gets itself come with a new key. */
+static int renew(const struct place *place, const struct cluster_share *share)
+{
+	char path[PAIR_PATH_BYTES];
+
+	pair_renewal_path(path, place->store, share->name);
+	if (place->cluster->acme[0] && pair_write(path, "", 0, 0) < 0)
+		return EXIT_NO;
+	pair_path(path, place->store, share->name, PAIR_SELF_SIGNED);
+	if (unlink(path) < 0 && errno != ENOENT) {
+		log_warn("remove %s", path);
+		return EXIT_NO;
+	}
+	if (shown(place, share->name) == PAIR_OWN) {
+		log_warnx("%s shows a certificate of your own: put a new one", share->name);
+		return EXIT_NO;
+	}
+	answer_line("it gets a new key and certificate; `supervisor why` tells if that fails");
+	return EXIT_FINE;
+}
+
 int cmd_certificate(int argc, char **argv)
 {
 	struct client_options options;
@@ -224,8 +245,11 @@ int cmd_certificate(int argc, char **argv)
 		return EXIT_USAGE;
 	const char *verb = options.arguments > 0 ? options.argument[0] : "";
 	const bool puts_one = options.arguments >= 2 && strcmp(verb, "put") == 0;
-	if (*verb && !puts_one && (options.arguments != 2 || strcmp(verb, "remove") != 0))
-		return usage_error(argv[0], "found %s, expected put or remove, and a site", verb);
+	const bool renews = strcmp(verb, "renew") == 0;
+	if (*verb && !puts_one &&
+	    (options.arguments != 2 || (!renews && strcmp(verb, "remove") != 0)))
+		return usage_error(argv[0], "found %s, expected put, remove or renew, and a site",
+				   verb);
 	if (open_place(&place) < 0)
 		return EXIT_NO;
 	if (!*verb)
@@ -236,5 +260,7 @@ int cmd_certificate(int argc, char **argv)
 			  options.argument[1]);
 		return EXIT_NO;
 	}
+	if (renews)
+		return renew(&place, share);
 	return puts_one ? put(&place, share, &options) : remove_own(&place, share);
 }

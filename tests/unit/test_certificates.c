@@ -1,5 +1,6 @@
 /* Which names a certificate is for, which an authority can be asked for, and what that may make us
  * write. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,8 +12,12 @@
 
 #include <cmocka.h>
 
+#include "services/certificates/challenge.h"
 #include "services/certificates/order.h"
 #include "services/certificates/pair.h"
+#include "services/certificates/renewal.h"
+#include "src/base/small_file.h"
+#include "src/config/lines.h"
 
 static void a_star_stands_for_one_label(void **state)
 {
@@ -55,36 +60,128 @@ static void an_authority_is_asked_for_what_it_can_look_at(void **state)
 	arena_free(&arena);
 }
 
-static int hook(const char *method, const char *type, const char *token)
+static bool hook(struct challenge *challenge, const char *method, const char *token,
+		 const char *response)
 {
-	const char *const argument[] = {ORDER_HOOK_NAME, method,   type, "a.example",
-					token,		 "answer", NULL};
+	struct challenge_request request = {.host = "a.example"};
 
-	return order_hook(6, (char **)(uintptr_t)argument);
+	snprintf(request.method, sizeof(request.method), "%s", method);
+	snprintf(request.token, sizeof(request.token), "%s", token);
+	snprintf(request.response, sizeof(request.response), "%s", response);
+	return challenge_handle(challenge, &request);
 }
 
 static void its_answer_lies_where_it_was_told_and_nowhere_else(void **state)
 {
-	char place[] = "/tmp/certificates-XXXXXX", path[64], text[16] = "";
+	char store[] = "/tmp/certificates-XXXXXX", path[64], text[16] = "";
+	struct challenge challenge = {.store = mkdtemp(store)};
+	const char *const by_dns[] = {ORDER_HOOK_NAME, "begin",	 "dns-01", "a.example",
+				      "token",	       "answer", NULL};
 	(void)state;
 
-	assert_non_null(mkdtemp(place));
-	assert_int_equal(setenv("SUPERVISOR_CHALLENGES", place, 1), 0);
-	snprintf(path, sizeof(path), "%s/to-ken_1", place);
-	assert_int_equal(hook("begin", "http-01", "to-ken_1"), 0);
-	FILE *file = fopen(path, "re");
-	assert_non_null(file);
-	assert_int_equal(fread(text, 1, sizeof(text), file), strlen("answer"));
-	fclose(file);
-	assert_string_equal(text, "answer");
-	assert_int_equal(hook("done", "http-01", "to-ken_1"), 0);
+	snprintf(path, sizeof(path), "%s/challenge/to-ken_1", store);
+	assert_true(hook(&challenge, "begin", "to-ken_1", "an.swer"));
+	assert_int_equal(small_file_read(AT_FDCWD, path, text, sizeof(text)), strlen("an.swer"));
+	assert_string_equal(text, "an.swer");
+	assert_true(hook(&challenge, "done", "to-ken_1", "an.swer"));
 	assert_int_equal(access(path, F_OK), -1);
+	assert_string_equal(challenge.host, "");
+	assert_true(hook(&challenge, "begin", "token", "answer"));
+	assert_true(hook(&challenge, "failed", "token", "answer"));
+	assert_string_equal(challenge.host, "a.example");
 
-	assert_int_equal(hook("begin", "dns-01", "token"), 1);
-	assert_int_equal(hook("begin", "http-01", "../token"), 1);
-	assert_int_equal(hook("begin", "http-01", "."), 1);
-	assert_int_equal(hook("begin", "http-01", ""), 1);
-	assert_int_equal(rmdir(place), 0);
+	assert_int_equal(order_hook(6, (char **)(uintptr_t)by_dns), 1);
+	assert_false(hook(&challenge, "begin", "../token", "answer"));
+	assert_false(hook(&challenge, "begin", ".", "answer"));
+	assert_false(hook(&challenge, "begin", "", "answer"));
+	assert_false(hook(&challenge, "begin", "token", "<script>"));
+	snprintf(path, sizeof(path), "%s/challenge", store);
+	assert_int_equal(rmdir(path), 0);
+	assert_int_equal(rmdir(store), 0);
+}
+
+#define DAY (24L * 3600)
+
+static char apex[] = "a.example", www[] = "www.a.example", alias[] = "shop.example";
+
+/* On that day of a certificate of 90 days, which has the first `count` of the three names. */
+static struct renewal on_day(time_t day, size_t count)
+{
+	static char *names[] = {apex, www, alias};
+
+	return (struct renewal){
+		.present = {.names = {.word = names, .count = count}, .until = 90 * DAY},
+		.implied = www,
+		.now = day * DAY,
+		.looked = day * DAY};
+}
+
+static void what_is_ordered_after_a_refusal(void **state)
+{
+	static const struct {
+		int line, day;
+		size_t has;
+		const char *refused, *next; /* "": nothing */
+	} rows[] = {
+		{__LINE__, 61, 3, www, ""}, /* a passing fault costs no name */
+		{__LINE__, 82, 3, alias, ""},
+		{__LINE__, 61, 3, NULL, ""},
+		{__LINE__, 83, 3, www,
+		 "a.example shop.example"}, /* a lasting one costs only that */
+		{__LINE__, 83, 3, apex, "www.a.example shop.example"},
+		{__LINE__, 83, 3, NULL, ""},
+		{__LINE__, 61, 2, alias,
+		 "a.example www.a.example"}, /* a new alias blocks nothing */
+		{__LINE__, 61, 2, NULL, "a.example www.a.example"},
+		{__LINE__, 10, 2, alias, ""}, /* and causes no order that gains nothing */
+		{__LINE__, 10, 1, www, "a.example shop.example"},
+		{__LINE__, 99, 0, alias, "a.example www.a.example"},
+		{__LINE__, 99, 0, NULL, "a.example"},
+	};
+	struct arena arena = {0};
+	(void)state;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct renewal renewal = on_day(rows[i].day, rows[i].has);
+		struct words names = {.word = (char *[]){apex, www, alias}, .count = 3};
+		assert_true(renewal_is_due(&renewal, &names));
+		const char *next = renewal_narrow(&renewal, &names, rows[i].refused)
+					   ? words_join(&arena, &names)
+					   : "";
+		if (strcmp(next, rows[i].next) != 0)
+			fail_msg("row of line %d: \"%s\"", rows[i].line, next);
+	}
+	arena_free(&arena);
+}
+
+static void an_implied_name_is_tried_less_and_less_often(void **state)
+{
+	struct words names = {.word = (char *[]){apex, www}, .count = 2};
+	struct renewal renewal = on_day(0, 1);
+	int orders = 0;
+	(void)state;
+
+	for (; renewal.now < 60 * DAY; renewal.looked = renewal.now, renewal.now += 3600)
+		orders += renewal_is_due(&renewal, &names);
+	assert_int_equal(orders, 10);
+	renewal = on_day(99, 0);
+	assert_false(renewal_narrow(&renewal, &names, apex)); /* never alone */
+}
+
+static void a_rejected_name_is_found_as_a_whole_word(void **state)
+{
+	const struct words names = {.word = (char *[]){apex, www, alias}, .count = 3};
+	(void)state;
+
+#define ERROR "\"type\": \"urn:ietf:params:acme:error:"
+	assert_ptr_equal(
+		order_rejected_name(ERROR "rejectedIdentifier\" for \\\"www.a.example\\\"", &names),
+		www);
+	assert_ptr_equal(order_rejected_name(
+				 "at https://a.example/ " ERROR "caa\" for shop.example.", &names),
+			 alias);
+	assert_null(order_rejected_name(ERROR "rejectedIdentifier\" a.example.org", &names));
+	assert_null(order_rejected_name(ERROR "rateLimited\" for a.example", &names));
 }
 
 int main(void)
@@ -93,6 +190,9 @@ int main(void)
 		cmocka_unit_test(a_star_stands_for_one_label),
 		cmocka_unit_test(an_authority_is_asked_for_what_it_can_look_at),
 		cmocka_unit_test(its_answer_lies_where_it_was_told_and_nowhere_else),
+		cmocka_unit_test(what_is_ordered_after_a_refusal),
+		cmocka_unit_test(an_implied_name_is_tried_less_and_less_often),
+		cmocka_unit_test(a_rejected_name_is_found_as_a_whole_word),
 	};
 
 	return cmocka_run_group_tests_name("certificates", tests, NULL, NULL);
