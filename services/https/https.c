@@ -5,7 +5,7 @@
  *
  * Copies each site's certificate from STORE, which web nodes mount from the file server (and whose
  * server may be away), to PLACE, in memory, where lighttpd may read it: SITE.pem, and SITE.conf,
- * which says so to lighttpd. While a site has none there, or the file server has not answered since
+ * which says so to lighttpd. One that lighttpd refuses in a trial is not copied. While a site has none there, or the file server has not answered since
  * this machine's start, it answers with one that is made here. When something has changed, lighttpd
  * is told to begin anew beside itself (docs/HTTPS.md); likewise when its configuration is
  * another one: a site was added, changed or removed.
@@ -22,15 +22,18 @@
 #include <unistd.h>
 
 #include "services/certificates/pair.h"
+#include "services/https/trial.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/control/client.h"
+#include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	    3000
 #define PATIENCE_MS 5000 /* for the file server, before lighttpd starts without it */
 #define RETRY_MS    100
+#define TRIAL_MS    10000 /* more time to start, for each certificate that is tried alone */
 #define ASK_MS	    2000
 #define COPY_MS	    500
 #define COPY_TRIES  10
@@ -38,6 +41,12 @@
 #define WEB_GROUP   33 /* www-data, as which lighttpd reads them */
 #define WEB_SERVER  "lighttpd"
 #define WEB_CONF    "/run/lighttpd/lighttpd.conf" /* lighttpd.service */
+
+/* A site's certificate in the store. */
+struct candidate {
+	uint8_t digest[DIGEST_BYTES];
+	enum trial trial;
+};
 
 struct https {
 	struct worker_context context;
@@ -47,6 +56,7 @@ struct https {
 	bool settled;			   /* the web server had time to start after us */
 	struct timespec seen; /* the store's own time: when a file in it was last replaced */
 	bool complete;	      /* … and all were copied then */
+	struct candidate candidate[CLUSTER_SHARES_MAX];
 };
 
 /* share@ keeps this file while nobody answers: STORE is a mount then that would make us wait. */
@@ -71,35 +81,77 @@ static ssize_t get(const char *path, char text[PAIR_BYTES_MAX])
 	return n;
 }
 
-/* 1: copied; 0: it was there; -1: it cannot be. */
-static int copy(const struct https *https, const char *site)
+/* 1: a new one waits for its trial; 0: there is no new one; -1: there is none, or an error. */
+static int stage(struct https *https, size_t index)
 {
 	static char text[PAIR_BYTES_MAX], before[PAIR_BYTES_MAX];
+	const char *site = https->context.cluster->share[index].name;
+	struct candidate *candidate = &https->candidate[index];
 	char from[PAIR_PATH_BYTES], path[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
-	char line[PAIR_PATH_BYTES + 32];
+	uint8_t digest[DIGEST_BYTES];
 
 	snprintf(from, sizeof(from), "%s/%s.pem", https->store, site);
 	snprintf(path, sizeof(path), "%s/%s.pem", https->place, site);
 	snprintf(conf, sizeof(conf), "%s/%s.conf", https->place, site);
 	const ssize_t n = get(from, text);
-	if (n <= 0) {
+	if (n < 0) {
 		if (errno != ENOENT)
 			log_warn("read %s", from);
 		return -1;
 	}
+	crypto_generichash(digest, DIGEST_BYTES, (const uint8_t *)text, (size_t)n, NULL, 0);
+	if (candidate->trial == TRIAL_REFUSED &&
+	    memcmp(digest, candidate->digest, DIGEST_BYTES) == 0)
+		return 0;
+	candidate->trial = TRIAL_PASSED;
+	memcpy(candidate->digest, digest, DIGEST_BYTES);
 	if (get(path, before) == n && memcmp(text, before, (size_t)n) == 0 &&
 	    access(conf, F_OK) == 0)
 		return 0;
+	trial_path(path, https->place, site);
+	return pair_write(path, text, (size_t)n, WEB_GROUP) < 0 ? -1 : 1;
+}
+
+/* Puts a staged one into place if it has passed. Whether it has been. */
+static bool install(struct https *https, const char *site, enum trial trial)
+{
+	char staged[PAIR_PATH_BYTES], path[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
+	char line[PAIR_PATH_BYTES + 32];
+
+	trial_path(staged, https->place, site);
+	snprintf(path, sizeof(path), "%s/%s.pem", https->place, site);
+	snprintf(conf, sizeof(conf), "%s/%s.conf", https->place, site);
 	snprintf(line, sizeof(line), "ssl.pemfile = \"%s\"\n", path);
-	return pair_write(path, text, (size_t)n, WEB_GROUP) < 0 ||
-			       pair_write(conf, line, strlen(line), WEB_GROUP) < 0
-		       ? -1
-		       : 1;
+	if (trial == TRIAL_PASSED && rename(staged, path) == 0 &&
+	    pair_write(conf, line, strlen(line), WEB_GROUP) == 0)
+		return true;
+	log_warnx("%s: its new certificate is not put into place", site);
+	unlink(staged);
+	https->complete &= trial == TRIAL_REFUSED; /* else it is tried again */
+	return false;
+}
+
+static void raise_alarm(const struct https *https)
+{
+	char text[ALARM_BYTES] = "";
+
+	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
+		const enum trial trial = https->candidate[i].trial;
+		const size_t used = strlen(text);
+		if (trial != TRIAL_PASSED)
+			snprintf(text + used, sizeof(text) - used,
+				 "%s%s: " WEB_SERVER " %s its new certificate, the log says why",
+				 used > 0 ? "; " : "https: ", https->context.cluster->share[i].name,
+				 trial == TRIAL_REFUSED ? "refuses" : "could not try");
+	}
+	worker_alarm(text, false);
 }
 
 /* Whether lighttpd has to know. */
 static bool copy_all(struct https *https)
 {
+	const char *site[CLUSTER_SHARES_MAX];
+	size_t index[CLUSTER_SHARES_MAX], count = 0;
 	struct stat st;
 	bool changed = false;
 
@@ -109,10 +161,23 @@ static bool copy_all(struct https *https)
 	https->seen = st.st_mtim;
 	https->complete = true;
 	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
-		const int copied = copy(https, https->context.cluster->share[i].name);
-		https->complete &= copied >= 0;
-		changed |= copied > 0;
+		const int staged = stage(https, i);
+		https->complete &= staged >= 0;
+		index[count] = i;
+		site[count] = https->context.cluster->share[i].name;
+		count += staged > 0;
 	}
+	/* All at once first: at a node's start they are many. */
+	const enum trial all = count > 0 ? trial_run(https->place, site, count) : TRIAL_PASSED;
+	for (size_t i = 0; i < count; i++) {
+		const bool alone = all == TRIAL_REFUSED && count > 1;
+		if (alone)
+			worker_extend(TRIAL_MS);
+		const enum trial trial = alone ? trial_run(https->place, &site[i], 1) : all;
+		https->candidate[index[i]].trial = trial;
+		changed |= install(https, site[i], trial);
+	}
+	raise_alarm(https);
 	return changed;
 }
 
@@ -287,8 +352,10 @@ static void follow(struct https *https, bool changed, int signals)
 	enum worker_order order = WORKER_NO_ORDER;
 
 	do {
-		if (order == WORKER_RELOAD && worker_reload(&https->context))
+		if (order == WORKER_RELOAD && worker_reload(&https->context)) {
 			https->complete = false;
+			memset(https->candidate, 0, sizeof(https->candidate));
+		}
 		changed |= copy_all(https) && make_default(https) == 0;
 		changed |= has_new_conf(https, order == WORKER_RELOAD);
 		changed = changed && !tell_web_server(https);

@@ -5,6 +5,7 @@ import datetime
 import http.client
 import json
 import os
+import pathlib
 import re
 import shutil
 import socket
@@ -16,6 +17,7 @@ import pytest
 
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from network import Inside  # noqa: E402
+from outside import whole_log  # noqa: E402
 from supervised import BINARY, SANITIZED, TOP, children_of_all, wait_for  # noqa: E402
 from test_sandbox import NOTHING, PHP, Site, pytestmark, shipped  # noqa: E402, F401
 from unpacked import has_web_server  # noqa: E402
@@ -75,28 +77,29 @@ def ask(host, path="/", port=443, source="127.0.0.1", **headers):
     return connection.getresponse()
 
 
-def own_pair(directory, *hosts, days=90):
+def own_pair(directory, *hosts, days=90, kind=("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1")):
     """As an authority gives it out: two files."""
     key, wish, chain = (str(directory / name) for name in ("key.pem", "wish.pem", "chain.pem"))
     extension = "subjectAltName=" + ",".join(f"DNS:{host}" for host in hosts)
-    for command in (["req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key, "-out", wish,
+    for command in (["req", "-new", "-newkey", *kind, "-nodes", "-keyout", key, "-out", wish,
                      "-subj", "/CN=own", "-addext", extension],
                     ["x509", "-req", "-in", wish, "-signkey", key, "-days", str(days), "-copy_extensions", "copy", "-out", chain]):
         subprocess.run(["openssl", *command], check=True, capture_output=True)
     return chain, key
 
 
-def begins_in(directory, minutes, host):
-    """A pair that is not for today yet, or was made by somebody whose clock is ahead."""
+def begins_in(directory, minutes, *hosts):
+    """A pair for 90 days from then on."""
     directory.mkdir()
-    chain, key = own_pair(directory, host)
+    chain, key = own_pair(directory, *hosts)
     begin = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=minutes)
     (directory / "index").write_text("", "ascii")
     (directory / "ca.conf").write_text(
         f"[ca]\ndefault_ca = own\n[own]\ndatabase = {directory}/index\nnew_certs_dir = {directory}\ndefault_md = sha256\npolicy = any\n"
         "rand_serial = yes\ncopy_extensions = copy\n[any]\ncommonName = supplied\n", "ascii")
     subprocess.run(["openssl", "ca", "-batch", "-notext", "-selfsign", "-config", directory / "ca.conf", "-keyfile", key, "-out", chain,
-                    "-in", directory / "wish.pem", "-startdate", begin.strftime("%Y%m%d%H%M%SZ"), "-days", "90"], check=True, capture_output=True)
+                    "-in", directory / "wish.pem", "-startdate", begin.strftime("%Y%m%d%H%M%SZ"),
+                    "-enddate", (begin + datetime.timedelta(days=90)).strftime("%Y%m%d%H%M%SZ")], check=True, capture_output=True)
     return chain, key
 
 
@@ -124,7 +127,7 @@ def authority(s, directory, files, **config):
     settings = {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "certificate": files[0], "privateKey": files[1],
                 "httpPort": 80, "tlsPort": 443, **config}
     (directory / "pebble.json").write_text(json.dumps({"pebble": settings}), encoding="utf-8")
-    run = ["nsenter", "--net", f"--target={s.main_pid()}", "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"]
+    run = ["nsenter", "--net", f"--target={s.main_pid()}", "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"]
     names_ = ["pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "",
               "-dns01", "127.0.0.1:8053", "-management", "127.0.0.1:8055"]
     with open(directory / "pebble.log", "wb") as log, contextlib.ExitStack() as stack:
@@ -219,7 +222,9 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
         other, other_key = own_pair(tmp_path / "other", "b.example")
         (tmp_path / "old").mkdir()
         old = own_pair(tmp_path / "old", "a.example", days=-1)
+        (tmp_path / "small").mkdir()
         for files, expected in {
+                own_pair(tmp_path / "small", "a.example", kind=["rsa:1024"]): "found a key that is too small",
                 (good, other_key): "the first certificate is not that of the private key",
                 (good,): "found no private key",
                 (key,): "found no certificate",
@@ -246,19 +251,28 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
         assert "asking https://localhost:14000/dir" in s.status("certificates")["why"]
 
 
-@needs_tls
-@pytest.mark.skipif(not all(map(shutil.which, ("pebble", "uacme"))), reason="pebble or uacme is not installed")
-def test_an_authority_gives_certificates_and_renews_them(tmp_path):
-    """To a site whose www. leads nowhere, and which sends visitors to https; not to one that it knows to be bad, which a person is told."""
-    files = own_pair(tmp_path, "localhost")
+def trusted_authority(s, directory):
+    """Before the supervisor starts. Returns the authority's own pair, and the lines for cluster.conf."""
+    files = own_pair(directory, "localhost")
     with open(files[0], encoding="ascii") as file:
         root = "".join(line.strip() for line in file if "---" not in line)
-    s = secure_site({"srv/a.example/index.php": TELL})
     s.prefix += ["/bin/sh", "-ec", 'mount -t tmpfs tmpfs /etc/ssl/certs; ln -s /run/certificates/acme-root.pem /etc/ssl/certs; exec "$@"', "sh"]
+    return files, f"acme = https://localhost:14000/dir\nacme-contact = me@a.example\nacme-root = {root}"
+
+
+needs_authority = pytest.mark.skipif(not all(map(shutil.which, ("pebble", "uacme"))), reason="pebble or uacme is not installed")
+
+
+@needs_tls
+@needs_authority
+def test_an_authority_gives_certificates_and_renews_them(tmp_path):
+    """To a site whose www. leads nowhere, and which sends visitors to https; not to one that it knows to be bad, which a person is told."""
+    s = secure_site({"srv/a.example/index.php": TELL})
+    files, lines = trusted_authority(s, tmp_path)
     with s, authority(s, tmp_path, files, certificateValidityPeriod=6, domainBlocklist=["b.example"]), Inside(f"/proc/{s.main_pid()}/ns/net"):
         s.wait_state("lighttpd", "ready")
         assert "a.example since" in wait_for("it to say what is missing", lambda: s.status("certificates")["why"])
-        change_cluster(s, a="https = redirect", top=f"acme = https://localhost:14000/dir\nacme-contact = me@a.example\nacme-root = {root}")
+        change_cluster(s, a="https = redirect", top=lines)
         assert s.ctl("reload").returncode == 0
 
         def given():
@@ -270,5 +284,33 @@ def test_an_authority_gives_certificates_and_renews_them(tmp_path):
         wait_for("the next one", lambda: serial("a.example") not in (first, None))
         assert ask("a.example").status == 200
         wait_for("what became of the other site", lambda: "b.example: the authority gave no certificate" in s.ctl("why").stdout)
-        assert "rejectedIdentifier" in s.ctl("log", "certificates").stdout
-        assert s.in_network("ls", "/srv/.certificates/challenge").stdout == ""
+        # The other site is renewed all the while: its lines push these out of the last 50, and its challenges come and go.
+        wait_for("the authority's reason", lambda: "rejectedIdentifier" in whole_log(s, "certificates"))
+        wait_for("no challenge to be left", lambda: s.in_network("ls", "-A", "/srv/.certificates/challenge").stdout == "")
+
+
+@needs_tls
+def test_a_certificate_that_lighttpd_refuses_does_not_reach_it(tmp_path):
+    """It would stop the web server for all sites, on both nodes. The store is damaged here as by a restore that was cut off."""
+    with secure_site({"srv/a.example/file.txt": "A"}) as s, Inside(f"/proc/{s.main_pid()}/ns/net"):
+        server = s.wait_state("lighttpd", "ready")
+        wait_for("both certificates", lambda: s.status("https")["why"].startswith("2 of 2") and "b.example" in names("b.example"))
+        assert s.ctl("stop", "certificates").returncode == 0
+        before = shown("a.example", "-serial")
+
+        def store(**texts):
+            for site, text in texts.items():
+                assert s.in_network("sh", "-ec", f"cat >/srv/.certificates/.{site}", input=text).returncode == 0
+            s.in_network("sh", "-ec", f"cd /srv/.certificates; for site in {' '.join(texts)}; do mv .$site $site.example.pem; done")
+
+        def texts(*hosts):
+            return [pathlib.Path(path).read_text("ascii") for path in own_pair(tmp_path, *hosts)]
+        chain, key = texts("a.example")
+        for number, bad in enumerate((chain + texts("a.example")[1], (key + chain)[:-100], "garbage\n", "")):
+            store(a=bad, b="".join(texts("b.example", f"{number}.example")))
+            wait_for("the neighbour's new one", lambda number=number: f"{number}.example" in names("b.example"))
+            assert "https: a.example: lighttpd refuses its new certificate" in s.ctl("why").stdout
+            assert shown("a.example", "-serial") == before and ask("a.example", "/file.txt").read() == b"A"
+        assert s.status("lighttpd")["starts"] == server["starts"]
+        store(a=chain + key)
+        wait_for("a good one", lambda: names("a.example") == ["a.example"] and "refuses" not in s.ctl("why").stdout)
