@@ -17,14 +17,20 @@ int limits_turn_on(const char *device)
 	return -1;
 }
 
+/* OCFS2's usage is signed. It is below zero while one node has not yet heard what the other wrote. */
+static uint64_t at_least_zero(uint64_t usage)
+{
+	return usage > INT64_MAX ? 0 : usage;
+}
+
 int limits_read(const char *device, uint32_t user, struct usage *usage)
 {
 	struct dqblk found;
 
 	if (quotactl(QCMD(Q_GETQUOTA, USRQUOTA), device, (int)user, (char *)&found) < 0)
 		return -1;
-	*usage = (struct usage){found.dqb_curspace, found.dqb_bhardlimit * KIB, found.dqb_curinodes,
-				found.dqb_ihardlimit};
+	*usage = (struct usage){at_least_zero(found.dqb_curspace), found.dqb_bhardlimit * KIB,
+				at_least_zero(found.dqb_curinodes), found.dqb_ihardlimit};
 	return 0;
 }
 
