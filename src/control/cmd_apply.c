@@ -14,6 +14,7 @@
 #include "services/settings/bundle.h"
 #include "services/settings/settings.h"
 #include "services/settings/store.h"
+#include "services/share-dirs/removed.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/config/config.h"
@@ -276,6 +277,8 @@ int cmd_apply(int argc, char **argv)
 		answer_line("nothing is different");
 		return EXIT_FINE;
 	}
+	removed_sites_warn(find(&present.bundle, "cluster.conf"),
+			   find(&new.bundle, "cluster.conf"));
 	const struct channel_message propose = {.type = SETTINGS_PROPOSE,
 						.data = (const uint8_t *)new.bundle.archive,
 						.bytes = new.bundle.used};
