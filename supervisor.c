@@ -51,6 +51,7 @@ static const struct worker workers[] = {
 	{"log", log_worker},
 	{"mail", mail_worker},
 	{"memory", memory_worker},
+	{"site-limits", site_limits_worker},
 	{"module", module_worker},
 	{"nameserver", nameserver_worker},
 	{"netns", netns_worker},

@@ -9,7 +9,11 @@ watchdog = 30s
 # A page that waits for the answer of a database server whose machine is gone hears of it from the next one: it is told that there is no such
 # connection when it asks whether the other end is still there (mysqlnd does, by SO_KEEPALIVE).
 sysctl = net.ipv4.tcp_keepalive_time=2 net.ipv4.tcp_keepalive_intvl=1 net.ipv4.tcp_keepalive_probes=60
+# Each site's total-memory limits its open files and socket buffers. The kernel's limits for the whole machine are lower, and one site could use them up.
+sysctl = fs.file-max=1000000000 "net.ipv4.tcp_mem=268435456 268435456 268435456" "net.ipv4.udp_mem=268435456 268435456 268435456"
+# All sites share the connection to a file server: little may wait to be written in front of the neighbour's requests.
+sysctl = vm.dirty_background_bytes=4194304 vm.dirty_bytes=16777216
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
 # Of several alarms the first service's is shown to the other nodes: name servers come last.
-services = log names network clock gossip settings agent cachefiles share@%{shares} php-cgi@%{shares} warm-up@%{shares.warm-up} cron@%{shares.cron} ssh@%{ssh} transfer@%{shares.ssh} turn-away memory nameserver@%{nameservers}
+services = log names network clock gossip settings agent cachefiles share@%{shares} php-cgi@%{shares} warm-up@%{shares.warm-up} cron@%{shares.cron} ssh@%{ssh} transfer@%{shares.ssh} turn-away memory site-limits nameserver@%{nameservers}

@@ -164,6 +164,8 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	}
 	const bool stays = strcmp(context->self->role, "php") == 0 && changes_count(share);
 	const bool told = stays && access(CHANGES_HEARD, F_OK) == 0;
+	/* PHP ignores the result of close(2), so write(2) itself must report the quota. */
+	const bool waits = strcmp(context->self->role, "php") == 0 && share->quota_bytes > 0;
 	bool cached = strcmp(context->self->role, "web") != 0 && cache_is_active();
 	if (strcmp(context->self->role, "web") == 0)
 		flags |= MS_RDONLY | MS_NOSYMFOLLOW;
@@ -188,10 +190,10 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	for (;;) {
 		snprintf(data, sizeof(data),
 			 "vers=4.%d,proto=tcp,port=%d,hard,timeo=50,retrans=2,rsize=1048576,"
-			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s",
+			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s",
 			 minor, NFS_PORT, stays ? "all" : "pos",
 			 told ? "actimeo=300,nocto" : "actimeo=2", server, client,
-			 cached ? ",fsc" : "");
+			 cached ? ",fsc" : "", waits ? ",write=wait" : "");
 		const struct mounting there = {source, directory, data, flags};
 		/* mount(2) itself takes many seconds to notice that nobody listens there, or that
 		 * somebody now does. */

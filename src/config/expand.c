@@ -303,6 +303,15 @@ static bool read_total_memory(const struct expander *e, struct value *value)
 					       e->scope->cluster->share_count));
 }
 
+/* On a php node, a site with a quota is mounted with another option: services/share/share.c. */
+static bool read_write_wait(const struct expander *e, struct value *value)
+{
+	const struct cluster_node *self = e->scope->self;
+
+	return !self || strcmp(self->role, "php") != 0 || value->share->quota_bytes == 0 ||
+	       add(e, value, "SHARE_WRITE=wait");
+}
+
 static bool read_cpu(const struct expander *e, struct value *value)
 {
 	const uint32_t percent = value->share->cpu_percent;
@@ -512,6 +521,7 @@ static const struct variable {
 	{"share.workers", SHARE, VALUE, .read = read_workers},
 	{"share.memory", SHARE, BYTES, .at = AT(memory_bytes)},
 	{"share.total-memory", SHARE, VALUE, .read = read_total_memory},
+	{"share.write-wait", SHARE, LIST, .read = read_write_wait},
 	{"share.cpu", SHARE, VALUE, .read = read_cpu},
 	{"share.processes", SHARE, NUMBER, .at = AT(processes)},
 	{"share.upload", SHARE, BYTES, .at = AT(upload_bytes)},

@@ -124,7 +124,7 @@ def cage_of(name):
     if name != "php-cgi":
         return shipped(name)
     text = shipped(f"{name}@")
-    text = without(text, "start", "instances", "prefork")
+    text = without(text, "start", "instances", "prefork", "slice").replace("%{share.processes}", "512")
     for variable, value in {"%i": "a.example", "%{share.user}": "1001", "%{share.seccomp}": "@php", " %{share.programs}": ""}.items():
         assert variable in text
         text = text.replace(variable, value)
@@ -319,7 +319,7 @@ def test_a_page_gets_nothing_of_another_site(wall):
              for name, text in {"look.php": page, "x.inc": "<?php return 'included';"}.items()}
 
     def cage_that_shows_all(text):
-        return text.replace("/srv/%i", "/srv").replace("save_path=/srv/", "save_path=/srv/%i/")
+        return text.replace("hidden = /srv ", "hidden = ").replace("/srv/%i", "/srv").replace("save_path=/srv/", "save_path=/srv/%i/")
 
     others = {"a.example": "b.example", "b.example": "a.example"}
     with site(pages, cage_that_shows_all if wall == "user" else lambda text: text) as s:
@@ -420,7 +420,7 @@ def test_a_hostile_program_in_their_place(hostile, name):
     """The shipped definition, with another program: it sees no key, gains nothing, and dies of the first forbidden call."""
     text = without(cage_of(name), "start", "listen", "template", "live-template", "requires", "wants", "instances", "restart", "kind", "environment", "hidden",
                    "healthy-after", "ready", "check")
-    assert re.search(r"^hidden = /etc/supervisor /run/supervisor /root$", cage_of(name), re.M)
+    assert re.search(r"^hidden = (/srv )?/etc/supervisor /run/supervisor /root$", cage_of(name), re.M)
     s = Site({}, "log look exec user link trace")
     text += f"hidden = /etc/supervisor /run/supervisor /root {s.config}\nkind = oneshot\nrestart = never\n"
     tries = (f"status:NoNewPrivs status:CapBnd status:Uid see:/run/supervisor/secret see:{s.config}/node.conf "
