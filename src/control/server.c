@@ -22,6 +22,7 @@
 #include "src/supervise/cluster.h"
 #include "src/supervise/instance.h"
 #include "src/supervise/reload.h"
+#include "src/supervise/verify.h"
 
 #define CLIENTS_MAX 64
 /* The rest is for those that are answered at once. */
@@ -41,6 +42,7 @@ struct client {
 	/* A start, stop, restart or reload that is answered when the service, which may be gone or
 	 * have another index by then, has got there. */
 	bool waiting;
+	bool put_off; /* a reload that is served again when its `verify` has ended */
 	struct control_request request;
 	uint32_t starts_before; /* restart: done only after a start later than this */
 	uint32_t reload;	/* reload, scale: which, sv->reloads; 0: it was refused */
@@ -78,7 +80,7 @@ static void open_reserve(void)
 static void drop(struct client *client)
 {
 	loop_close(&server.supervisor->loop, &client->watch);
-	client->waiting = client->watching = client->congested = false;
+	client->waiting = client->put_off = client->watching = client->congested = false;
 	client->fill = NULL;
 	client->late_ms = 0;
 	client->asked = 0;
@@ -401,7 +403,7 @@ static void changed(struct supervisor *sv, uint16_t index)
 static void settled(struct supervisor *sv)
 {
 	for (size_t i = 0; i < server.places; i++)
-		if (server.client[i].waiting)
+		if (server.client[i].waiting && !server.client[i].put_off)
 			answer_if_done(&server.client[i]);
 	if (!sv->control_due_ms || loop_now_ms() < sv->control_due_ms)
 		return;
@@ -536,13 +538,14 @@ static void serve_why(struct client *client, int index)
 		send_records(client, cluster_fill_why, 0, count);
 }
 
-static void end_refused(struct client *client, const char *what)
+static bool is_put_off(struct client *client, const struct control_request *request,
+		       const char *refused)
 {
-	const size_t count = reload_outcome()->findings.count;
-
-	client->end.code = 1;
-	snprintf(client->end.text, sizeof(client->end.text), "%s: %zu finding%s", what, count,
-		 count == 1 ? "" : "s");
+	client->request = *request;
+	client->waiting = client->put_off = reload_outcome()->put_off;
+	if (!client->put_off)
+		reload_refusal(&client->end, refused);
+	return client->put_off;
 }
 
 static void reload_all(struct client *client, const struct control_request *request)
@@ -552,8 +555,8 @@ static void reload_all(struct client *client, const struct control_request *requ
 	int rc =
 		request->verb == CONTROL_SCALE ? reload_scale(sv, request->name, size) : reload(sv);
 
-	if (rc < 0)
-		end_refused(client, "refused, nothing was changed");
+	if (rc < 0 && is_put_off(client, request, "refused, nothing was changed"))
+		return;
 	client->request = *request;
 	client->reload = sv->reloads;
 	client->late_ms = 0;
@@ -563,15 +566,14 @@ static void reload_all(struct client *client, const struct control_request *requ
 		answer_if_done(client);
 }
 
-/* Of a file beside cluster.conf, or of what is there. */
 static void check_reload(struct client *client, const struct control_request *request)
 {
-	const char *file = request->name[0] ? request->name : NULL;
+	const char *file = request->name[0] ? request->name : NULL; /* beside cluster.conf */
 
 	client->end = (struct control_end){.text = "nothing was changed: a reload would do this"};
-	if (reload_check(server.supervisor, file) < 0)
-		end_refused(client, "a reload would be refused");
-	send_records(client, reload_record, 0, reload_records());
+	if (reload_check(server.supervisor, file) == 0 ||
+	    !is_put_off(client, request, "a reload would be refused"))
+		send_records(client, reload_record, 0, reload_records());
 }
 
 static void reload_request(struct client *client, const struct control_request *request, int index)
@@ -591,6 +593,15 @@ static void reload_request(struct client *client, const struct control_request *
 		reload_all(client, request);
 	else
 		reload_service(client, request, (uint16_t)index);
+}
+
+static void verified(void)
+{
+	for (struct client *c = server.client; c < server.client + server.places; c++)
+		if (c->put_off) {
+			c->waiting = c->put_off = false;
+			reload_request(c, &c->request, -1);
+		}
 }
 
 /* A pool stands for its members. */
@@ -875,6 +886,7 @@ int control_open(struct supervisor *sv)
 	sv->changed = changed;
 	sv->settled = settled;
 	cluster_on_news(gossip_news);
+	verify_on_end(verified);
 	sv->renumbered = renumbered;
 	return 0;
 }
