@@ -29,9 +29,8 @@
 #include "src/process/cgroup.h"
 #include "src/worker/worker.h"
 
-#define CGROUP_PATH_BYTES 512
-#define KNOCK_MS	  500  /* for a node's kernel to answer */
-#define LOOK_MS		  1000 /* how often one is looked at that is called dead, but answers */
+#define KNOCK_MS 500  /* for a node's kernel to answer */
+#define LOOK_MS	 1000 /* how often one is looked at that is called dead, but answers */
 
 struct gate {
 	struct worker_context context;
@@ -47,28 +46,6 @@ struct gate {
 	bool was_shut[BACKENDS_MAX];
 	bool in_doubt[BACKENDS_MAX]; /* called dead, but its kernel answers */
 };
-
-/* The cgroup above our own: that of all services of this supervisor. */
-static int open_cgroup(void)
-{
-	const char *mount = cgroup_mount();
-	char line[CGROUP_PATH_BYTES], path[CGROUP_PATH_BYTES + 32], *own = NULL;
-	FILE *file = fopen("/proc/self/cgroup", "re");
-
-	if (!file)
-		return -1;
-	while (!own && fgets(line, sizeof(line), file))
-		if (strncmp(line, "0::/", 4) == 0)
-			own = line + 3;
-	fclose(file);
-	if (!own || !mount) {
-		errno = ENOENT;
-		return -1;
-	}
-	*strrchr(own, '/') = '\0';
-	snprintf(path, sizeof(path), "%s%s", mount, own);
-	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-}
 
 /* The program takes the place of the one before in one step. */
 static int attach(struct gate *gate, int program)
@@ -304,7 +281,7 @@ int backends_worker(int argc, char **argv)
 		gate.backend[gate.count].address = node->address.address;
 		snprintf(gate.name[gate.count++], NAME_BYTES, "%s", node->name);
 	}
-	gate.cgroup_fd = open_cgroup();
+	gate.cgroup_fd = cgroup_open_parent();
 	if (gate.cgroup_fd < 0)
 		log_warn("find the services' cgroup: the web server finds out for itself who "
 			 "answers");

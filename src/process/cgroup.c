@@ -68,6 +68,21 @@ static char *path_of(const char *file, char *text, size_t text_bytes)
 	return path;
 }
 
+int cgroup_open_parent(void)
+{
+	const char *mount = cgroup_mount();
+	char text[4096], path[sizeof(text) + 32];
+	char *own = path_of("/proc/self/cgroup", text, sizeof(text));
+
+	if (!own || !mount) {
+		errno = ENOENT;
+		return -1;
+	}
+	*strrchr(own, '/') = '\0';
+	snprintf(path, sizeof(path), "%s%s", mount, own);
+	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 /* Directory of the cgroup that we are in, whose path goes to `tree`. -1 after saying why. */
 static int open_ours(struct cgroup_tree *tree, bool init)
 {
@@ -199,16 +214,25 @@ int cgroup_tree_open(struct cgroup_tree *tree, bool init)
 	return 0;
 }
 
-/* The cgroups of services that have ended; one with processes in it stays. */
-static void remove_empty(int tree_fd)
+static bool is_slice(const char *name)
 {
-	int fd = openat(tree_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* closed by closedir */
+	return strncmp(name, CGROUP_SLICE, strlen(CGROUP_SLICE)) == 0;
+}
+
+/* The cgroups of services that have ended; one with processes in it stays. */
+static void remove_empty(int tree_fd, const char *below)
+{
+	int fd =
+		openat(tree_fd, below, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* closed by closedir */
 	DIR *directory = fd < 0 ? NULL : fdopendir(fd);
 	if (!directory)
 		return;
 	for (struct dirent *entry; (entry = readdir(directory));) {
-		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
-			unlinkat(tree_fd, entry->d_name, AT_REMOVEDIR);
+		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
+			continue;
+		if (is_slice(entry->d_name))
+			remove_empty(tree_fd, entry->d_name);
+		unlinkat(fd, entry->d_name, AT_REMOVEDIR);
 	}
 	closedir(directory);
 }
@@ -217,7 +241,7 @@ void cgroup_tree_close(struct cgroup_tree *tree)
 {
 	if (tree->fd < 0)
 		return;
-	remove_empty(tree->fd);
+	remove_empty(tree->fd, ".");
 	unlinkat(tree->parent_fd, tree->name, AT_REMOVEDIR);
 	close(tree->fd);
 	tree->fd = -1;
@@ -237,8 +261,37 @@ int cgroup_owner(const struct cgroup_tree *tree, pid_t pid, char *name, size_t n
 	    strncmp(path + parent + 1, tree->name, length) != 0 || path[parent + 1 + length] != '/')
 		return 0;
 	path += parent + length + 2;
+	if (is_slice(path) && strchr(path, '/'))
+		path = strchr(path, '/') + 1;
 	snprintf(name, name_bytes, "%.*s", (int)strcspn(path, "/"), path);
 	return 1;
+}
+
+const char *cgroup_name(const struct service_def *service, char name[CGROUP_NAME_BYTES])
+{
+	if (service->slice.name)
+		snprintf(name, CGROUP_NAME_BYTES, CGROUP_SLICE "%s/%s", service->slice.name,
+			 service->name);
+	else
+		snprintf(name, CGROUP_NAME_BYTES, "%s", service->name);
+	return name;
+}
+
+/* Makes the slice that `name` begins with, and passes the tree's controllers on to its services. */
+static int make_slice(const struct cgroup_tree *tree, const char *name)
+{
+	char path[CGROUP_NAME_BYTES + 32], words[64] = "";
+	const int length = (int)strcspn(name, "/");
+
+	snprintf(path, sizeof(path), "%.*s", length, name);
+	if (mkdirat(tree->fd, path, 0755) < 0 && errno != EEXIST)
+		return -1;
+	for (int i = 0; i < CGROUP_CONTROLLERS; i++)
+		if (tree->has[i])
+			snprintf(words + strlen(words), sizeof(words) - strlen(words), " +%s",
+				 controller[i].name);
+	snprintf(path, sizeof(path), "%.*s/cgroup.subtree_control", length, name);
+	return words[0] ? write_at(tree->fd, path, words) : 0;
 }
 
 int cgroup_open(struct cgroup_tree *tree, const char *service)
@@ -247,6 +300,8 @@ int cgroup_open(struct cgroup_tree *tree, const char *service)
 		errno = EBADF;
 		return -1;
 	}
+	if (is_slice(service) && make_slice(tree, service) < 0)
+		return -1;
 	if (mkdirat(tree->fd, service, 0755) < 0 && errno != EEXIST)
 		return -1;
 	return openat(tree->fd, service, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -260,7 +315,7 @@ struct setting {
 	char text[48]; /* "": the file does not ask for it, and the kernel's default stays */
 };
 
-#define SETTINGS 6
+#define SETTINGS 8
 
 static void number(char *text, size_t text_bytes, const char *before, uint64_t value)
 {
@@ -278,6 +333,8 @@ static void settings_of(const struct service_def *service, struct setting settin
 		{CGROUP_CPU, "cpu-weight", "cpu.weight", -1, ""},
 		{CGROUP_CPU, "cpu-max", "cpu.max", OPTIONAL_CPU_MAX, ""},
 		{CGROUP_IO, "io-weight", "io.weight", -1, ""},
+		{CGROUP_MEMORY, "slice-memory-max", "../memory.max", OPTIONAL_SLICE_MEMORY_MAX, ""},
+		{CGROUP_CPU, "slice-cpu-max", "../cpu.max", OPTIONAL_SLICE_CPU_MAX, ""},
 	};
 	memcpy(setting, none, sizeof(none));
 	number(setting[0].text, sizeof(setting[0].text), "", service->memory_max_bytes);
@@ -288,6 +345,20 @@ static void settings_of(const struct service_def *service, struct setting settin
 		snprintf(setting[4].text, sizeof(setting[4].text), "%u %u", share->cpu_quota_us,
 			 share->cpu_period_us);
 	number(setting[5].text, sizeof(setting[5].text), "default ", share->io_weight);
+	number(setting[6].text, sizeof(setting[6].text), "", service->slice.memory_max_bytes);
+	if (service->slice.cpu_max_percent > 0)
+		snprintf(setting[7].text, sizeof(setting[7].text), "%u %u",
+			 service->slice.cpu_max_percent * CGROUP_SLICE_PERCENT_US,
+			 100 * CGROUP_SLICE_PERCENT_US);
+}
+
+/* A slice outlives the runs of its services, and with it a limit that was removed from the file. */
+static void lift_slice_limits(int cgroup_fd, const struct slice *slice)
+{
+	if (slice->name && slice->memory_max_bytes == 0)
+		write_at(cgroup_fd, "../memory.max", "max");
+	if (slice->name && slice->cpu_max_percent == 0)
+		write_at(cgroup_fd, "../cpu.max", "max");
 }
 
 static void say_missing(struct cgroup_tree *tree, enum cgroup_controller which)
@@ -329,6 +400,7 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 {
 	struct setting setting[SETTINGS];
 	settings_of(service, setting);
+	lift_slice_limits(cgroup_fd, &service->slice);
 	for (size_t i = 0; i < SETTINGS; i++) {
 		const struct setting *s = &setting[i];
 		if (s->text[0] == '\0')
@@ -380,7 +452,18 @@ enum cgroup_oom cgroup_oom(int cgroup_fd)
 		return CGROUP_OOM_NONE;
 	if (counter(text, "oom_kill") == 0)
 		return CGROUP_OOM_NONE;
-	return counter(text, "oom") > 0 ? CGROUP_OOM_OWN : CGROUP_OOM_OTHER;
+	if (counter(text, "oom") > 0)
+		return CGROUP_OOM_OWN;
+	/* Without a slice that is the tree, which has no limit. */
+	small_file_read(cgroup_fd, "../memory.events.local", text, sizeof(text));
+	return counter(text, "oom") > 0 ? CGROUP_OOM_SLICE : CGROUP_OOM_OTHER;
+}
+
+const char *cgroup_oom_name(enum cgroup_oom oom)
+{
+	if (oom == CGROUP_OOM_OWN)
+		return "memory-max";
+	return oom == CGROUP_OOM_SLICE ? "slice-memory-max" : "of the machine";
 }
 
 int cgroup_oom_open(int cgroup_fd)
@@ -554,4 +637,14 @@ int cgroup_kill(int cgroup_fd)
 int cgroup_remove(struct cgroup_tree *tree, const char *service)
 {
 	return unlinkat(tree->fd, service, AT_REMOVEDIR);
+}
+
+void cgroup_remove_slice(struct cgroup_tree *tree, const struct service_def *service)
+{
+	char name[CGROUP_NAME_BYTES];
+
+	if (!service->slice.name)
+		return;
+	snprintf(name, sizeof(name), CGROUP_SLICE "%s", service->slice.name);
+	unlinkat(tree->fd, name, AT_REMOVEDIR);
 }

@@ -7,6 +7,9 @@
  * move ourselves to OURS/init, since a cgroup that passes controllers on may hold no process
  * (Documentation/admin-guide/cgroup-v2.rst, "No Internal Process Constraint"). Without a usable
  * cgroup2 everything else still works: process groups are killed instead.
+ *
+ * A service with a `slice` is one level deeper: OURS/supervisor/slice=SLICE/NAME. The slice holds
+ * the limits that its services share, and competes for the processors as one.
  */
 #ifndef SUPERVISOR_PROCESS_CGROUP_H
 #define SUPERVISOR_PROCESS_CGROUP_H
@@ -17,8 +20,16 @@
 
 #include "src/config/service.h"
 
+#define CGROUP_SLICE		"slice=" /* no service's name has a = */
+#define CGROUP_SLICE_PERCENT_US 1000	 /* 1% of a processor, as a quota in a slice's cpu.max */
+#define CGROUP_NAME_BYTES	(sizeof(CGROUP_SLICE) + SERVICE_NAME_BYTES + SERVICE_NAME_BYTES)
+
 /* Where cgroup2 is mounted; NULL: nowhere. */
 const char *cgroup_mount(void);
+/* For a worker without a slice: the directory of the tree that it runs in. -1 with errno. */
+int cgroup_open_parent(void);
+/* The path of a service's cgroup in the tree, for cgroup_open and cgroup_remove. Returns `name`. */
+const char *cgroup_name(const struct service_def *service, char name[CGROUP_NAME_BYTES]);
 
 enum cgroup_controller { CGROUP_MEMORY, CGROUP_PIDS, CGROUP_CPU, CGROUP_IO, CGROUP_CONTROLLERS };
 
@@ -49,7 +60,7 @@ int cgroup_owner(const struct cgroup_tree *tree, pid_t pid, char *name, size_t n
  * with errno. */
 int cgroup_open(struct cgroup_tree *tree, const char *service);
 /*
- * What the service's file says of memory, pids, cpu and io, for a cgroup that is new. With the
+ * What the service's file says of memory, pids, cpu and io, for a cgroup that is new, and for its slice. With the
  * memory controller it also dies as a whole when memory runs out (memory.oom.group): half a service
  * is worse than none, but for one that makes a process anew (`prefork`). 0; -1 with errno when the
  * kernel refuses a value, whose key *key then is: ENOTSUP when there is no controller for it, or no
@@ -62,11 +73,14 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 enum cgroup_oom {
 	CGROUP_OOM_NONE,  /* nobody in it was killed for want of memory, or nobody can tell */
 	CGROUP_OOM_OWN,	  /* for its own memory-max */
+	CGROUP_OOM_SLICE, /* for the slice-memory-max of its slice */
 	CGROUP_OOM_OTHER, /* because the machine or a cgroup around us was out of memory */
 };
 
 /* What memory.events of this cgroup has counted since it was made. */
 enum cgroup_oom cgroup_oom(int cgroup_fd);
+/* "memory-max", "slice-memory-max" or "of the machine". */
+const char *cgroup_oom_name(enum cgroup_oom oom);
 /* A descriptor for epoll: EPOLLPRI when that changes. -1 with errno. The caller's. */
 int cgroup_oom_open(int cgroup_fd);
 /* Reads it, which also rearms it: how many were killed for want of memory. */
@@ -93,5 +107,7 @@ int cgroup_signal(int cgroup_fd, int signal_number);
 int cgroup_kill(int cgroup_fd);
 /* 0; -1 with errno EBUSY while populated. */
 int cgroup_remove(struct cgroup_tree *tree, const char *service);
+/* Removes the service's slice, unless another service's cgroup is in it. */
+void cgroup_remove_slice(struct cgroup_tree *tree, const struct service_def *service);
 
 #endif

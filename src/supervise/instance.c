@@ -135,14 +135,17 @@ bool instance_rests(const struct instance *instance)
 void instance_release(struct instance *instance)
 {
 	struct supervisor *sv = instance->supervisor;
+	char name[CGROUP_NAME_BYTES];
 
 	standby_forget(instance);
 	main_process_over(instance);
 	ready_over(instance);
 	denials_follow(instance, 0);
 	close_cgroup(instance);
-	if (sv->cgroups.fd >= 0)
-		cgroup_remove(&sv->cgroups, instance->def->name);
+	if (sv->cgroups.fd >= 0) {
+		cgroup_remove(&sv->cgroups, cgroup_name(instance->def, name));
+		cgroup_remove_slice(&sv->cgroups, instance->def);
+	}
 	loop_close(&sv->loop, &instance->error);
 	loop_close(&sv->loop, &instance->channel);
 	for (size_t i = 0; i < ON_DEMAND_SOCKETS_MAX; i++)
@@ -199,12 +202,14 @@ static bool open_cgroup(struct instance *instance)
 {
 	struct supervisor *sv = instance->supervisor;
 	const struct service_def *def = instance->def;
+	char name[CGROUP_NAME_BYTES];
 
 	if (sv->cgroups.fd < 0)
 		return set_limits(instance);
+	cgroup_name(def, name);
 	close_cgroup(instance);
-	if (cgroup_remove(&sv->cgroups, def->name) < 0 && errno == EBUSY) {
-		instance->cgroup_fd = cgroup_open(&sv->cgroups, def->name);
+	if (cgroup_remove(&sv->cgroups, name) < 0 && errno == EBUSY) {
+		instance->cgroup_fd = cgroup_open(&sv->cgroups, name);
 		if (instance->cgroup_fd >= 0) {
 			watch_cgroup(instance);
 			cgroup_kill(instance->cgroup_fd);
@@ -216,7 +221,7 @@ static bool open_cgroup(struct instance *instance)
 			instance->start_at_ms = loop_now_ms() + LEFTOVERS_MS;
 		return false;
 	}
-	instance->cgroup_fd = cgroup_open(&sv->cgroups, def->name);
+	instance->cgroup_fd = cgroup_open(&sv->cgroups, name);
 	if (instance->cgroup_fd < 0) {
 		snprintf(instance->reason, sizeof(instance->reason), "cgroup: %s", strerror(errno));
 		log_warnx("%s: %s", def->name, instance->reason);
@@ -780,8 +785,7 @@ enum life_event instance_exited(struct instance *instance, int status)
 			denials_read(sv);
 		if (!good && oom != CGROUP_OOM_NONE)
 			snprintf(instance->reason, sizeof(instance->reason),
-				 "killed: out of memory (%s)",
-				 oom == CGROUP_OOM_OWN ? "memory-max" : "of the machine");
+				 "killed: out of memory (%s)", cgroup_oom_name(oom));
 		else if (number == SIGSYS && instance->denied_main)
 			snprintf(instance->reason, sizeof(instance->reason),
 				 "killed for a forbidden system call: %s", instance->denied);

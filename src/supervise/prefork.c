@@ -27,8 +27,7 @@ static void memory_ready(struct watch *watch, uint32_t events)
 		return;
 	snprintf(line, sizeof(line), "%lu of its processes killed: out of memory (%s)\n",
 		 killed - instance->prefork.killed,
-		 cgroup_oom(instance->cgroup_fd) == CGROUP_OOM_OWN ? "memory-max"
-								   : "of the machine");
+		 cgroup_oom_name(cgroup_oom(instance->cgroup_fd)));
 	instance->prefork.killed = killed;
 	log_link_write(instance, line);
 }
