@@ -21,6 +21,8 @@
 #define RECURSIVE	  0x8000U
 #define SYS_MOUNT_SETATTR 442
 
+#define TMP_BYTES_PER_INODE 4096
+
 /* One mount for all three. */
 #define PROC_BITS (1u << CAGE_PROC_SUBSET | 1u << CAGE_PROTECT_PROC | 1u << CAGE_PID)
 
@@ -55,16 +57,43 @@ static int own_mounts(void)
 	return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL);
 }
 
+/* The last part of `path` if that is directly in `directory`, else NULL. */
+static const char *name_in(const char *directory, const char *path)
+{
+	const size_t length = strlen(directory);
+
+	if (strncmp(path, directory, length) != 0 || path[length] != '/')
+		return NULL;
+	return path[length + 1] && !strchr(path + length + 1, '/') ? path + length + 1 : NULL;
+}
+
+/* Covers a directory with an empty one, in which only its `writable` subdirectories appear. */
+static int hide_directory(const char *path, const struct words *writable)
+{
+	const unsigned long flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
+
+	/* The working directory stays the covered one. */
+	if (chdir(path) < 0 || mount("hidden", path, "tmpfs", flags, "mode=0555,size=4k") < 0)
+		return -1;
+	for (size_t i = 0; i < writable->count; i++) {
+		const char *kept = writable->word[i], *name = name_in(path, kept);
+		if (name &&
+		    (mkdir(kept, 0555) < 0 ||
+		     (mount(name, kept, NULL, MS_BIND | MS_REC, NULL) < 0 && errno != ENOENT)))
+			return -1;
+	}
+	return chdir("/") < 0 ? -1 : mount(NULL, path, NULL, MS_REMOUNT | MS_RDONLY | flags, NULL);
+}
+
 /* A directory becomes empty, a file reads as /dev/null does. What is not there need not be hidden.
  */
-static int hide(const char *path)
+static int hide(const char *path, const struct words *writable)
 {
 	struct stat st;
 	if (stat(path, &st) < 0)
 		return errno == ENOENT ? 0 : -1;
 	if (S_ISDIR(st.st_mode))
-		return mount("hidden", path, "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC,
-			     "mode=0555,nr_inodes=2,size=4k");
+		return hide_directory(path, writable);
 	return mount("/dev/null", path, NULL, MS_BIND, NULL);
 }
 
@@ -142,11 +171,17 @@ static int each_writable(const struct service_def *service, const char *runtime_
 	return 0;
 }
 
+/* Its files and inodes count against the slice's memory, and must leave room for the processes. */
 static int private_tmp(const struct service_def *service)
 {
+	const unsigned long long bytes = service->slice.memory_max_bytes / 4;
 	unsigned long no_execute = is_on(service, CAGE_WRITE_EXECUTE) ? MS_NOEXEC : 0;
-	return mount("tmp", "/tmp", "tmpfs", MS_NOSUID | MS_NODEV | no_execute,
-		     "mode=1777,size=25%");
+	char options[80] = "mode=1777,size=25%";
+
+	if (bytes > 0)
+		snprintf(options, sizeof(options), "mode=1777,size=%llu,nr_inodes=%llu", bytes,
+			 bytes / TMP_BYTES_PER_INODE + 1);
+	return mount("tmp", "/tmp", "tmpfs", MS_NOSUID | MS_NODEV | no_execute, options);
 }
 
 /*
@@ -296,7 +331,8 @@ int surroundings_shape(const struct service_def *service, const char *run_dir,
 	/* Before the root changes: hidden and writable paths are the node's. */
 	for (size_t i = 0; hides && i < service->hidden.count; i++) {
 		failure->index = (uint32_t)i;
-		STEP_OR(OPTIONAL_HIDDEN, STAGE_HIDDEN, hide(service->hidden.word[i]));
+		STEP_OR(OPTIONAL_HIDDEN, STAGE_HIDDEN,
+			hide(service->hidden.word[i], &service->cage.writable));
 	}
 	failure->index = 0;
 	if (locked && lock_root(service, runtime_dir, failure) < 0)
