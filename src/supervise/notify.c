@@ -285,6 +285,10 @@ static void take_next(struct supervisor *sv, bool pidfds)
 		refuse("is of no service, or has ended", sender.pid);
 		return;
 	}
+	if (instance->def->notify_from_main && sender.pid != instance->pid) {
+		refuse("is not the main process of its service (notify-from)", sender.pid);
+		return;
+	}
 	if (header.msg_flags & MSG_TRUNC) {
 		refuse("sent more than fits", sender.pid);
 		return;

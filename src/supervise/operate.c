@@ -321,11 +321,22 @@ static bool is_of_site(const struct supervisor *sv, const struct service_def *de
 	       cluster_find_share(sv->config->cluster, def->instance);
 }
 
+/* A service in a slice runs the site's own code, which can end it at will: out of memory, say. */
+static bool concerns_only_its_site(const struct supervisor *sv, size_t i)
+{
+	const struct instance *instance = sv->instance[i];
+	const struct life *life = &sv->service[i].life;
+	const bool past_first_start =
+		life->starts > 1 || (life->starts == 1 && life->state != LIFE_STARTING);
+
+	return is_of_site(sv, instance->def) &&
+	       (instance->arrives || (instance->def->slice.name && past_first_start));
+}
+
 bool supervise_may_be_asked(const struct supervisor *sv)
 {
 	for (size_t i = 0; i < sv->count; i++)
-		if (is_missing(sv, i) &&
-		    !(sv->instance[i]->arrives && is_of_site(sv, sv->instance[i]->def)))
+		if (is_missing(sv, i) && !concerns_only_its_site(sv, i))
 			return false;
 	return true;
 }

@@ -232,7 +232,7 @@ const struct instance *supervise_alarm(const struct supervisor *supervisor);
 void supervise_alarm_word(const struct supervisor *supervisor, char *word, size_t word_bytes);
 /* All that the profile wants up is up. */
 bool supervise_all_ready(const struct supervisor *supervisor, unsigned *ready, unsigned *failed);
-/* Likewise, for who asks this node: a site that a reload brings or changes does not keep visitors
+/* Likewise, for who asks this node: a site that a reload brings or changes, or that has ended its own workers, does not keep visitors
  * of the others away. */
 bool supervise_may_be_asked(const struct supervisor *supervisor);
 
