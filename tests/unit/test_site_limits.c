@@ -1,0 +1,89 @@
+/* Which counters of the kernel put a site into the alarm, and when it leaves it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "services/site-limits/usage.h"
+
+#define STEP_MS 5000
+
+static struct usage usage;
+static struct usage_sample sample;
+
+static int setup(void **state)
+{
+	(void)state;
+	sample = (struct usage_sample){
+		.at_ms = 1, .memory_max_bytes = 64 << 20, .processes_max = 512};
+	usage = (struct usage){.last = sample};
+	return 0;
+}
+
+/* The alarm after that time on two processors, of which the site used `cpu_pct` of one. */
+static const char *after(uint64_t ms, uint64_t cpu_pct)
+{
+	static char text[400];
+
+	for (uint64_t passed = 0; passed < ms; passed += STEP_MS) {
+		sample.at_ms += STEP_MS;
+		sample.cpu_us += cpu_pct * 10 * STEP_MS;
+		usage_update(&usage, &sample, 2);
+	}
+	text[0] = '\0';
+	usage_describe(&usage, "a.example", text, sizeof(text));
+	return text;
+}
+
+static void an_alarm_outlasts_the_error_but_not_the_limit(void **state)
+{
+	(void)state;
+	sample.out_of_memory = sample.refused_forks = 1;
+	assert_string_equal(after(USAGE_ALARM_MS, 0),
+			    "site-limit: a.example ran out of its 64 MiB (key total-memory); "
+			    "a.example ran out of its 512 processes (key processes)");
+	assert_string_equal(after(STEP_MS, 0), "");
+	sample.out_of_memory++;
+	assert_string_not_equal(after(STEP_MS, 0), "");
+	sample.memory_max_bytes *= 2;
+	sample.refused_forks = 0; /* the restart made a new cgroup */
+	assert_string_equal(after(STEP_MS, 0), "");
+}
+
+static void a_full_page_cache_is_no_alarm_until_pages_wait_for_it(void **state)
+{
+	(void)state;
+	sample.memory_reclaims = 1000;
+	assert_string_equal(after(STEP_MS, 0), "");
+	sample.memory_stall_pct = 60; /* the whole machine is short: not this site's limit */
+	assert_string_equal(after(STEP_MS, 0), "");
+	sample.memory_reclaims++;
+	assert_string_not_equal(after(STEP_MS, 0), "");
+}
+
+static void only_long_computing_is_an_alarm(void **state)
+{
+	(void)state;
+	assert_string_equal(after(USAGE_ALARM_MS, 100), "");
+	assert_string_equal(after(USAGE_BUSY_MS - STEP_MS, 195), "");
+	assert_string_equal(after(STEP_MS, 195),
+			    "site-limit: a.example keeps all processors busy (key cpu)");
+	assert_string_equal(after(STEP_MS, 10), "");
+	sample.cpu_max_pct = 50;
+	assert_string_equal(after(USAGE_BUSY_MS, 49),
+			    "site-limit: a.example uses all its 50% of a processor (key cpu)");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(an_alarm_outlasts_the_error_but_not_the_limit, setup),
+		cmocka_unit_test_setup(a_full_page_cache_is_no_alarm_until_pages_wait_for_it,
+				       setup),
+		cmocka_unit_test_setup(only_long_computing_is_an_alarm, setup),
+	};
+
+	return cmocka_run_group_tests_name("site limits", tests, NULL, NULL);
+}
