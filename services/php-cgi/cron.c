@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/php-cgi/task_ini.h"
 #include "services/php-cgi/turn.h"
 #include "src/base/arena.h"
 #include "src/base/log.h"
@@ -39,6 +40,7 @@ struct site {
 	struct turn turn;
 	struct task *task;
 	size_t count;
+	char **php; /* the program and its arguments */
 };
 
 static void run_child(const struct site *site, const struct task *task)
@@ -47,6 +49,7 @@ static void run_child(const struct site *site, const struct task *task)
 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
+	unsetenv("NOTIFY_SOCKET");
 	if (chdir(site->turn.directory) == 0)
 		execv(task->argument.word[0], task->argument.word);
 	log_warn("%s: run %s", task->text, task->argument.word[0]);
@@ -194,10 +197,11 @@ static bool read_arguments(struct site *site, int argc, char **argv)
 		tasks++;
 	if (tasks == 0 || 2 + (int)tasks + 1 >= argc || argv[1][0] != '/')
 		return false;
+	site->php = &argv[2 + tasks + 1];
 	site->turn = (struct turn){.directory = argv[1], .fd = -1};
 	site->task = arena_alloc(&site->arena, tasks * sizeof(*site->task));
 	for (; site->task && site->count < tasks; site->count++)
-		if (!read_task(&site->arena, argv[2 + site->count], &argv[2 + tasks + 1],
+		if (!read_task(&site->arena, argv[2 + site->count], site->php,
 			       &site->task[site->count]))
 			return false;
 	return site->task;
@@ -220,5 +224,9 @@ int cron_worker(int argc, char **argv)
 		if (poll(&told, 1, TURN_MS) > 0)
 			return 0;
 	worker_status("runs the site's tasks");
-	return follow(&site, signals);
+	if (task_ini_create(site.php) < 0)
+		log_warn("write the site's settings for a PHP that a task starts");
+	const int code = follow(&site, signals);
+	task_ini_remove();
+	return code;
 }
