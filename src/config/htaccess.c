@@ -1,557 +1,375 @@
+/* Reads a .htaccess and its sections, and hands each directive to its translator. */
 #include "src/config/htaccess.h"
 
-#include <ctype.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/config/htaccess_file.h"
 #include "src/config/lines.h"
-#include "src/config/php_settings.h"
-#include "src/config/share.h"
-#include "src/config/text.h"
 
-#define BLANKS	      " \t"
-#define DAY_S	      86400
-#define HSTS_MAX      730
-#define SETTING_NAME  80
-#define PASSWORD_FILE "/.htpasswd" /* of the site, wherever it was */
+#define BLANKS	      " \t\r\f\v"
+#define SECTIONS_MAX  32 /* within each other */
+#define PATTERN_BYTES (4u << 20)
 
-struct directive {
-	const char *name, *text; /* text: all behind the name */
-	struct words words;	 /* of the text */
-	int number;
+/* Those that hosts have. With mod_php5 or mod_php7 it was another PHP than ours. */
+#define USUAL_MODULES                                                                            \
+	"access_compat alias auth_basic authn_core authn_file authz_core authz_host authz_user " \
+	"autoindex deflate dir env expires filter headers mime negotiation php php8 rewrite "    \
+	"setenvif ssl version"
+
+static translator refuse, of_password_file;
+
+/* Without a translator it gets a note, unless its text is one of `same`, or that is "*". */
+static const struct known {
+	const char *names;
+	translator *translate;
+	const char *same, *why;
+} known[] = {
+	{"Redirect RedirectPermanent RedirectTemp RedirectMatch", .translate = htaccess_redirect},
+	{"RewriteCond", .translate = htaccess_condition},
+	{"RewriteRule", .translate = htaccess_rule},
+	{"Order", .translate = htaccess_order},
+	{"Allow Deny", .translate = htaccess_allow_deny},
+	{"Require", .translate = htaccess_require},
+	{"Satisfy", .translate = htaccess_satisfy},
+	{"AuthUserFile", .translate = of_password_file},
+	{"php_value php_flag php_admin_value php_admin_flag", .translate = htaccess_php},
+	{"SetHandler AddHandler RemoveHandler ForceType AddType RemoveType",
+	 .translate = htaccess_handler},
+	{"Options", .translate = htaccess_options},
+	{"ExpiresDefault ExpiresByType", .translate = htaccess_expires},
+	{"Header", .translate = htaccess_header},
+	{"SSLRequire SSLRequireSSL AllowMethods SecRule SecFilter SecFilterSelective",
+	 .translate = refuse},
+	{"ErrorDocument", .why = "404.html, 403.html and so on at the top of the site are shown"},
+	{"AuthType", .same = "Basic", .why = "make a new file of passwords, by htpasswd"},
+	{"AuthBasicProvider", .same = "file", .why = "passwords come from a file here"},
+	{"DirectoryIndex", .same = "index.php index.html index.htm",
+	 .why = "a directory shows its index.php, else its index.html or index.htm"},
+	{"SetEnv", .why = "put it into the application's own settings"},
+	{"LimitRequestBody", .why = "the key upload does that"},
+	{"AcceptPathInfo DirectorySlash ExpiresActive CGIPassAuth", .same = "On"},
+	{"AddDefaultCharset", .same = "utf-8"},
+	{"AuthName RewriteEngine RewriteBase IndexIgnore IndexOptions ServerSignature",
+	 .same = "*"},
+	{"AddOutputFilterByType SetOutputFilter", .why = "text is compressed without being asked"},
 };
 
-typedef bool taker(struct htaccess *htaccess, const struct directive *directive);
-
-/* Says that this was not taken over; always false. */
-__attribute__((format(printf, 3, 4))) static bool
-leave(struct htaccess *htaccess, const struct directive *directive, const char *fmt, ...)
+bool htaccess_among(const char *word, const char *list)
 {
-	char text[256];
-	va_list ap;
+	const size_t length = strlen(word);
 
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	config_report_add(htaccess->left, htaccess->file, directive->number, "%s %.80s: %s",
-			  directive->name, directive->text, text);
-	return false;
-}
-
-/* ---- lines of cluster.conf ---- */
-
-/* One word as cluster.conf has it, in quotes where it needs them. */
-static const char *quoted(struct htaccess *htaccess, const char *word)
-{
-	char *result = arena_alloc(htaccess->arena, 2 * strlen(word) + 3), *to = result;
-
-	if (!result || (*word && !strpbrk(word, " \t#\"'\\")))
-		return word;
-	*to++ = '"';
-	for (; *word; word++) {
-		if (strchr("\"\\", *word))
-			*to++ = '\\';
-		*to++ = *word;
-	}
-	*to = '"';
-	return result;
-}
-
-/* A line of a key that repeats. Files for several versions of Apache say all twice. */
-static bool say(struct htaccess *htaccess, const char *key, const char *value)
-{
-	char *line = arena_printf(htaccess->arena, "%s = %s", key, value);
-
-	for (size_t i = 0; line && i < htaccess->lines.count; i++)
-		if (strcmp(htaccess->lines.word[i], line) == 0)
+	for (list += strspn(list, BLANKS); *list; list += strspn(list, BLANKS)) {
+		const size_t here = strcspn(list, BLANKS);
+		if (here == length && strncasecmp(list, word, length) == 0)
 			return true;
-	return words_add(htaccess->arena, &htaccess->lines, line);
-}
-
-/* Of a key that may be there once: the last line counts. */
-static bool say_once(struct htaccess *htaccess, const char *key, const char *value)
-{
-	const size_t length = strlen(key);
-
-	for (size_t i = 0; i < htaccess->lines.count; i++) {
-		char **line = &htaccess->lines.word[i];
-		char *now = strncmp(*line, key, length) == 0 && (*line)[length] == ' '
-				    ? arena_printf(htaccess->arena, "%s = %s", key, value)
-				    : NULL;
-		if (now) {
-			*line = now;
-			return true;
-		}
-	}
-	return say(htaccess, key, value);
-}
-
-static bool say_redirect(struct htaccess *htaccess, const char *from, const char *to, bool for_ever)
-{
-	char *value = arena_printf(htaccess->arena, "%s %s%s", quoted(htaccess, from),
-				   quoted(htaccess, to), for_ever ? "" : " 302");
-
-	return value && say(htaccess, "redirect", value);
-}
-
-/* ---- patterns ---- */
-
-/*
- * The text that a regular expression stands for, from its beginning on; NULL: for more than one.
- * *open: anything may follow. People write "." for itself.
- */
-static char *plain_pattern(struct htaccess *htaccess, const char *pattern, bool *open)
-{
-	char *text = arena_alloc(htaccess->arena, strlen(pattern) + 1), *to = text;
-
-	*open = true;
-	if (!text || *pattern++ != '^')
-		return NULL;
-	for (; *pattern; pattern++) {
-		if (strcmp(pattern, "$") == 0 || strcmp(pattern, "/?$") == 0) {
-			*open = false;
-			return text;
-		}
-		if (strcmp(pattern, "(.*)$") == 0 || strcmp(pattern, "(.*)") == 0 ||
-		    strcmp(pattern, ".*$") == 0 || strcmp(pattern, ".*") == 0)
-			return text;
-		if (*pattern == '\\' && pattern[1] && !isalnum((unsigned char)pattern[1]))
-			pattern++;
-		else if (strchr("[](){}*+?|^$\\", *pattern))
-			return NULL;
-		*to++ = *pattern;
-	}
-	return text;
-}
-
-static bool has_flag(const struct words *words, const char *flag)
-{
-	const char *at = words->count > 2 ? words->word[2] : "";
-	const size_t length = strlen(flag);
-
-	while (at += strspn(at, "[], \t"), *at) {
-		if (strncasecmp(at, flag, length) == 0 && strchr(",] \t", at[length]))
-			return true;
-		at += strcspn(at, "], \t");
+		list += here;
 	}
 	return false;
 }
 
-static bool is_web_address(const char *text)
+const struct directive *htaccess_find(const struct htaccess_file *file, const char *name,
+				      const char *word)
 {
-	return strncasecmp(text, "http://", 7) == 0 || strncasecmp(text, "https://", 8) == 0;
-}
-
-/* ---- redirects ---- */
-
-/* `open`: what follows the old path follows the new one. */
-static bool redirect(struct htaccess *htaccess, const struct directive *directive, const char *from,
-		     const char *to, bool open, bool for_ever)
-{
-	const char *star = open ? "*" : "";
-
-	if (!is_web_address(to) && to[0] != '/')
-		to = arena_printf(htaccess->arena, "/%s", to);
-	from = arena_printf(htaccess->arena, "%s%s%s", from[0] == '/' ? "" : "/", from, star);
-	if (!from || !to || strpbrk(from, " \"\\#") || strpbrk(to, "$ \"\\") || strstr(to, "%{"))
-		return leave(htaccess, directive, "the site's own pages have to do that");
-	to = arena_printf(htaccess->arena, "%s%s", to, star);
-	return to && say_redirect(htaccess, from, to, for_ever);
-}
-
-/* Redirect [STATUS] /OLD NEW: what is below /OLD goes to the same place below NEW. */
-static bool take_redirect(struct htaccess *htaccess, const struct directive *directive)
-{
-	const struct words *words = &directive->words;
-	const char *status = words->count > 2 ? words->word[0] : "302";
-	const bool for_ever = strcmp(status, "301") == 0 || strcasecmp(status, "permanent") == 0 ||
-			      strcasecmp(directive->name, "RedirectPermanent") == 0;
-
-	if (words->count < 2 || words->word[words->count - 2][0] != '/')
-		return leave(htaccess, directive, "expected an old path and a new address");
-	const char *from = words->word[words->count - 2], *to = words->word[words->count - 1];
-	const char *last = strrchr(from, '/');
-	const size_t length = strlen(to);
-
-	if (from[1] && !redirect(htaccess, directive, from, to, false, for_ever))
-		return false;
-	if (strchr(last, '.')) /* a file */
-		return true;
-	from = last[1] ? arena_printf(htaccess->arena, "%s/", from) : from;
-	to = arena_printf(htaccess->arena, "%s%s", to,
-			  length > 0 && to[length - 1] == '/' ? "" : "/");
-	return from && to && redirect(htaccess, directive, from, to, true, for_ever);
-}
-
-/* ---- rewriting ---- */
-
-static bool take_condition(struct htaccess *htaccess, const struct directive *directive)
-{
-	const struct words *words = &directive->words;
-
-	/* One that lacks its pattern is one all the same: the rule is not for everybody. */
-	return words_add(htaccess->arena, &htaccess->conditions, words->word[0]) &&
-	       words_add(htaccess->arena, &htaccess->conditions, words->word[words->count > 1]);
-}
-
-/* The pattern for what a condition looks at; NULL: none does. */
-static const char *condition(const struct words *conditions, const char *about)
-{
-	for (size_t i = 0; i + 1 < conditions->count; i += 2)
-		if (strstr(conditions->word[i], about))
-			return conditions->word[i + 1];
+	for (size_t i = file->dry ? 0 : file->count; i-- > 0;) {
+		const struct directive *directive = &file->directive[i];
+		if (strcasecmp(directive->name, name) == 0 && directive->words.count > 0 &&
+		    (!word || strcasecmp(directive->words.word[0], word) == 0))
+			return directive;
+	}
 	return NULL;
 }
 
-/* A file, or a directory and all in it. */
-static bool say_closed(struct htaccess *htaccess, const char *path)
+static void refuse(struct htaccess_file *file, const struct directive *directive)
 {
-	size_t length = strlen(path);
-
-	while (length > 0 && path[length - 1] == '/')
-		length--;
-	path = arena_printf(htaccess->arena, "/%.*s", (int)length, path);
-	return path && say(htaccess, "closed", quoted(htaccess, path));
+	htaccess_lose(file, directive, "no key does that");
 }
 
-/* Visitors of one host name are sent to another one. */
-static bool take_host(struct htaccess *htaccess, const struct directive *directive,
-		      const char *pattern, const char *to, bool for_ever)
+static void of_password_file(struct htaccess_file *file, const struct directive *directive)
 {
-	const char *host = strstr(to, "//") ? strstr(to, "//") + 2 : "";
-	const char *name = arena_strndup(htaccess->arena, host, strcspn(host, "/"));
-	bool open;
-
-	if (!name || !*name || strpbrk(name, "%$"))
-		return leave(htaccess, directive,
-			     "redirect = OTHER NAME does that, where NAME is the share's");
-	if (pattern[0] == '!' && strncmp(name, "www.", 4) == 0)
-		return say_redirect(htaccess, name + 4, name, for_ever);
-	const char *old = plain_pattern(htaccess, pattern, &open);
-	if (!old || open || !strchr(old, '.'))
-		return leave(htaccess, directive, "redirect = OTHER %s does that", name);
-	return say_redirect(htaccess, old, name, for_ever);
+	htaccess_note(file, directive, "copy that file into the site, as %s" PASSWORD_FILE,
+		      file->folder);
 }
 
-/* index.php, /index.php/$1 and so on, which finds the address where the visitor's browser left it.
- */
-static bool is_front_controller(const char *to)
+/* Its words are the first ones of `same`, in that order. */
+static bool is_same(const struct known *entry, const struct directive *directive)
 {
-	to += to[0] == '/';
-	return strncmp(to, "index.php", 9) == 0 &&
-	       (!to[9] || to[9] == '/' || strncmp(to + 9, "?/", 2) == 0);
+	const size_t length = strlen(directive->text);
+
+	return entry->same && (strcmp(entry->same, "*") == 0 ||
+			       (strncasecmp(entry->same, directive->text, length) == 0 &&
+				strchr(" ", entry->same[length])));
 }
 
-static bool take_rule(struct htaccess *htaccess, const struct directive *directive)
+static void translate(struct htaccess_file *file, const struct directive *directive)
 {
-	const struct words *words = &directive->words, conditions = htaccess->conditions;
-	const char *to = words->count > 1 ? words->word[1] : "-";
-	const char *host = condition(&conditions, "HTTP_HOST");
-	const bool for_ever = has_flag(words, "R=301") || has_flag(words, "R=permanent") ||
-			      has_flag(words, "R=308");
-	bool open, done = false;
+	const struct known *entry = known, *end = known + sizeof(known) / sizeof(known[0]);
 
-	htaccess->conditions = (struct words){0};
-	if (strcmp(to, "-") == 0 && !has_flag(words, "F") && !has_flag(words, "G"))
-		return true;
-	if (is_front_controller(to))
-		return say_once(htaccess, "rewrite", "front-controller");
-	if (strncasecmp(to, "https://", 8) == 0 &&
-	    (condition(&conditions, "HTTPS") || condition(&conditions, "SERVER_PORT") ||
-	     condition(&conditions, "REQUEST_SCHEME") || condition(&conditions, "Forwarded-Proto")))
-		done = say_once(htaccess, "https", "redirect");
-	if (host && is_web_address(to))
-		return take_host(htaccess, directive, host, to, for_ever);
-	if (done)
-		return true;
-	const char *from = plain_pattern(htaccess, words->word[0], &open);
-	const size_t length = strlen(to);
-	const bool follows = length > 2 && strcmp(to + length - 2, "$1") == 0;
-	if (!from || conditions.count > 0 || (follows && !open))
-		return leave(htaccess, directive, "the site's own pages have to do that");
-	if (strcmp(to, "-") == 0)
-		return say_closed(htaccess, from);
-	if (!for_ever && !has_flag(words, "R") && !has_flag(words, "R=302") &&
-	    !has_flag(words, "R=307") && !has_flag(words, "R=temp"))
-		return leave(htaccess, directive,
-			     "only what is no file can lead to a page: "
-			     "rewrite = front-controller");
-	to = arena_strndup(htaccess->arena, to, length - (follows ? 2 : 0));
-	return to && redirect(htaccess, directive, from, to, follows, for_ever);
+	while (entry < end && !htaccess_among(directive->name, entry->names))
+		entry++;
+	if (entry < end && entry->translate &&
+	    (directive->words.count > 0 || entry->translate == refuse))
+		entry->translate(file, directive);
+	else if (entry == end || !is_same(entry, directive))
+		htaccess_note(file, directive, "%s",
+			      entry < end && entry->why ? entry->why : "no key does that");
 }
 
-/* ---- who may see what ---- */
+/* ---- sections */
 
-/* Also: with a password. */
-static bool take_denial(struct htaccess *htaccess, const struct directive *directive)
-{
-	const char *files = htaccess->files, *what = directive->text;
-	const bool password = strcasecmp(what, "valid-user") == 0;
+/* Whether Apache reads a section's lines. UNSURE: that depends on the old host. */
+enum activity { ACTIVE, UNSURE, INACTIVE };
 
-	if (strcasecmp(what, "all granted") == 0)
-		return true;
-	if (!password && strcasecmp(what, "all denied") != 0 && strcasecmp(what, "from all") != 0)
-		return leave(htaccess, directive,
-			     "a part of a site can be closed, or open to all whom a file names: "
-			     "closed = /PATH, password = /PATH " PASSWORD_FILE);
-	if (!files && password)
-		return say(htaccess, "password", "/ " PASSWORD_FILE);
-	if (!files)
-		return leave(htaccess, directive,
-			     "closed = /DIRECTORY does that, with the "
-			     "directory that this file lies in");
-	if (files[0] == '.' || strncmp(files, "^\\.", 3) == 0)
-		return true; /* no visitor gets these */
-	if (strpbrk(files, "*?[]()|\\^$"))
-		return leave(htaccess, directive, "%s does that, for each of %.60s",
-			     password ? "password = /PATH " PASSWORD_FILE : "closed = /PATH",
-			     files);
-	if (!password)
-		return say_closed(htaccess, files);
-	files = arena_printf(htaccess->arena, "/%s", files);
-	return files &&
-	       say(htaccess, "password",
-		   arena_printf(htaccess->arena, "%s " PASSWORD_FILE, quoted(htaccess, files)));
-}
-
-static bool take_kind(struct htaccess *htaccess, const struct directive *directive)
-{
-	return strcasecmp(directive->text, "Basic") == 0 ||
-	       leave(htaccess, directive, "make a new file of passwords, by htpasswd");
-}
-
-/* ---- PHP ---- */
-
-/* Sizes as ours: 64M. */
-static bool take_size(struct htaccess *htaccess, const struct directive *directive, const char *key,
-		      const char *value)
-{
-	const size_t digits = strspn(value, "0123456789");
-
-	if (digits == 0 || !value[digits] || !strchr("mMgG", value[digits]) || value[digits + 1])
-		return leave(htaccess, directive, "write it as %s = 128M", key);
-	return say_once(htaccess, key,
-			arena_printf(htaccess->arena, "%.*s%c", (int)digits, value,
-				     toupper((unsigned char)value[digits])));
-}
-
-static bool take_php(struct htaccess *htaccess, const struct directive *directive)
-{
-	const struct words *words = &directive->words;
-	const char *name = words->word[0], *hint = NULL;
-
-	if (words->count != 2)
-		return leave(htaccess, directive, "expected a name and a value");
-	const char *value = words->word[1];
-	if (strcmp(name, "upload_max_filesize") == 0)
-		return take_size(htaccess, directive, "upload", value);
-	if (strcmp(name, "memory_limit") == 0)
-		return take_size(htaccess, directive, "memory", value);
-	if (strcmp(name, "post_max_size") == 0) /* follows from `upload` */
-		return true;
-	if (value[0] == '/')
-		return leave(htaccess, directive,
-			     "that is a path of the old host. Here the site lies in /srv/NAME, "
-			     "with the share's name");
-	if (strlen(name) >= SETTING_NAME || !php_setting_known(name, &hint))
-		return leave(htaccess, directive, "PHP has no such setting any more");
-	value = arena_printf(htaccess->arena, "%s=%s", name, value);
-	return value && say(htaccess, "php", quoted(htaccess, value));
-}
-
-/* AddHandler application/x-httpd-php74 .php */
-static bool take_handler(struct htaccess *htaccess, const struct directive *directive)
-{
-	return !strcasestr(directive->text, "php") ||
-	       leave(htaccess, directive, "files .php alone are run, by the php image's PHP");
-}
-
-static bool take_index(struct htaccess *htaccess, const struct directive *directive)
-{
-	return strncmp(directive->text, "index.php", 9) == 0 ||
-	       strncmp(directive->text, "index.html", 10) == 0 ||
-	       leave(htaccess, directive, "a directory shows its index.php, else its index.html");
-}
-
-/* ---- headers ---- */
-
-/* "access plus 1 month", "A2592000": most say so for each kind of file. */
-static bool take_age(struct htaccess *htaccess, const struct directive *directive)
-{
-	if (strstr(directive->text, "text/html") || strstr(directive->text, " 0 ") ||
-	    strstr(directive->text, "second") || strstr(directive->text, "minute"))
-		return true;
-	return say_once(htaccess, "cache", "24h");
-}
-
-/* [always] set NAME VALUE, or unset NAME. */
-static bool say_header(struct htaccess *htaccess, const struct directive *directive)
-{
-	const struct words *words = &directive->words;
-	char *const *word = words->word + (strcasecmp(words->word[0], "always") == 0 ||
-					   strcasecmp(words->word[0], "onsuccess") == 0);
-	const size_t count = words->count - (size_t)(word - words->word);
-	const bool unset = count == 2 && strcasecmp(word[0], "unset") == 0;
-
-	if (!unset &&
-	    (count != 3 || (strcasecmp(word[0], "set") != 0 && strcasecmp(word[0], "append") != 0 &&
-			    strcasecmp(word[0], "add") != 0)))
-		return leave(htaccess, directive, "pages can send it themselves: header()");
-	const char *instead = share_header_instead(word[1], strlen(word[1]));
-	if (instead)
-		return leave(htaccess, directive, "%s", instead);
-	const char *text = arena_printf(htaccess->arena, unset ? "%s:" : "%s: %s", word[1],
-					unset ? "" : word[2]);
-	if (htaccess->files || (text && strchr(text, '%')))
-		return leave(htaccess, directive, "header = %s is for all answers alike", text);
-	return text &&
-	       say(htaccess, "header", strpbrk(text, "#\\") ? quoted(htaccess, text) : text);
-}
-
-static bool take_header(struct htaccess *htaccess, const struct directive *directive)
-{
-	const char *age = strstr(directive->text, "max-age=");
-	const long seconds = age ? strtol(age + strlen("max-age="), NULL, 10) : 0;
-	char days[24];
-
-	if (seconds > 0 && strcasestr(directive->text, "Strict-Transport-Security")) {
-		const long whole = seconds / DAY_S;
-		snprintf(days, sizeof(days), "%ld",
-			 whole < 1	    ? 1
-			 : whole > HSTS_MAX ? HSTS_MAX
-					    : whole);
-		return say_once(htaccess, "hsts", days);
-	}
-	if (seconds >= DAY_S && strcasestr(directive->text, "Cache-Control"))
-		return say_once(htaccess, "cache", "24h");
-	return say_header(htaccess, directive);
-}
-
-/* ---- the table ---- */
-
-/* `take` NULL: left out with the reason, or, without one, so on every site. */
-static const struct {
-	const char *name;
-	taker *take;
-	const char *why;
-} known[] = {
-	{"Redirect", take_redirect, NULL},
-	{"RedirectPermanent", take_redirect, NULL},
-	{"RewriteCond", take_condition, NULL},
-	{"RewriteRule", take_rule, NULL},
-	{"Require", take_denial, NULL},
-	{"Deny", take_denial, NULL},
-	{"php_value", take_php, NULL},
-	{"php_flag", take_php, NULL},
-	{"ExpiresDefault", take_age, NULL},
-	{"ExpiresByType", take_age, NULL},
-	{"Header", take_header, NULL},
-	{"RedirectMatch", NULL, "redirect = /OLD/* /NEW/* may do that"},
-	{"ErrorDocument", NULL, "404.html, 403.html and so on at the top of the site are shown"},
-	{"AuthType", take_kind, NULL},
-	{"AuthUserFile", NULL, "copy that file into the site, as " PASSWORD_FILE},
-	{"AddHandler", take_handler, NULL},
-	{"SetHandler", take_handler, NULL},
-	{"AddType", take_handler, NULL},
-	{"DirectoryIndex", take_index, NULL},
-	{"SetEnv", NULL, "put it into the application's own settings"},
-	{"AuthName", NULL, NULL},
-	{"AuthGroupFile", NULL, NULL},
-	{"RewriteEngine", NULL, NULL},
-	{"RewriteBase", NULL, NULL},
-	{"RewriteOptions", NULL, NULL},
-	{"Options", NULL, NULL},
-	{"IndexIgnore", NULL, NULL},
-	{"AcceptPathInfo", NULL, NULL},
-	{"Order", NULL, NULL},
-	{"Allow", NULL, NULL},
-	{"Satisfy", NULL, NULL},
-	{"AddCharset", NULL, NULL},
-	{"AddDefaultCharset", NULL, NULL},
-	{"AddEncoding", NULL, NULL},
-	{"AddOutputFilterByType", NULL, NULL},
-	{"SetOutputFilter", NULL, NULL},
-	{"SetEnvIf", NULL, NULL},
-	{"SetEnvIfNoCase", NULL, NULL},
-	{"BrowserMatch", NULL, NULL},
-	{"ExpiresActive", NULL, NULL},
-	{"FileETag", NULL, NULL},
-	{"ServerSignature", NULL, NULL},
-	{"LimitRequestBody", NULL, NULL},
+struct section {
+	const struct directive *head; /* NULL: the file */
+	struct scope *scope;
+	enum activity activity;
 };
 
-static void take(struct htaccess *htaccess, const struct directive *directive)
+/* <IfModule [!]mod_NAME.c>, or NAME_module. */
+static enum activity by_module(struct htaccess_file *file, const char *text)
 {
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-		if (strcasecmp(known[i].name, directive->name) != 0)
-			continue;
-		if (known[i].take && directive->words.count > 0)
-			known[i].take(htaccess, directive);
-		else if (known[i].why)
-			leave(htaccess, directive, "%s", known[i].why);
-		return;
-	}
-	leave(htaccess, directive, "no key does that");
+	const bool negated = text[0] == '!';
+	char *name = TEXT(file, "%s", text + negated), *end = strstr(name, "_module");
+
+	if (end)
+		*end = '\0';
+	name[strcspn(name, ".")] = '\0';
+	if (htaccess_among(strncmp(name, "mod_", 4) == 0 ? name + 4 : name, USUAL_MODULES))
+		return negated ? INACTIVE : ACTIVE;
+	return negated ? ACTIVE : UNSURE;
 }
 
-/* ---- the file ---- */
+/* <IfVersion OPERATOR VERSION>, where the version tells 2.2 from 2.4. */
+static enum activity by_version(const struct words *words)
+{
+	if (words->count != 2 || !htaccess_among(words->word[1], "2.3 2.4 2.3.0 2.4.0"))
+		return UNSURE;
+	if (strcmp(words->word[0], ">=") == 0)
+		return ACTIVE;
+	return strcmp(words->word[0], "<") == 0 ? INACTIVE : UNSURE;
+}
 
-/* One word from *at. In quotes only these can be escaped; a backslash of a pattern stays. */
+static struct scope *narrower_scope(struct htaccess_file *file, const struct scope *outer,
+				    const struct directive *head)
+{
+	struct scope *scope = htaccess_need(arena_alloc(file->arena, sizeof(*scope)));
+
+	*scope = (struct scope){outer->files, outer->condition, outer->methods, {0}};
+	if (htaccess_among(head->name, "<Files <FilesMatch") && !outer->files)
+		scope->files = head;
+	else if (htaccess_among(head->name, "<Limit <LimitExcept") &&
+		 htaccess_among("GET", head->text) == (strcasecmp(head->name, "<Limit") == 0))
+		scope->methods = head;
+	else
+		scope->condition = head;
+	return scope;
+}
+
+static struct section enter(struct htaccess_file *file, const struct section *outer,
+			    const struct directive *head)
+{
+	struct section section = {head, outer->scope, ACTIVE};
+	struct access *access = &outer->scope->access;
+
+	if (outer->activity == INACTIVE)
+		section.activity = INACTIVE;
+	else if (strcasecmp(head->name, "<IfModule") == 0 && head->words.count == 1)
+		section.activity = by_module(file, head->words.word[0]);
+	else if (strcasecmp(head->name, "<IfVersion") == 0)
+		section.activity = by_version(&head->words);
+	else if (strcasecmp(head->name, "<RequireAll") == 0)
+		access->require_all = true;
+	else if (strcasecmp(head->name, "<RequireNone") == 0)
+		access->require_none = true;
+	else if (strcasecmp(head->name, "<RequireAny") != 0)
+		section.scope = narrower_scope(file, outer->scope, head);
+	if (section.activity == UNSURE)
+		htaccess_note(
+			file, head,
+			"that depends on the old host. Only the section's denials were taken");
+	if (file->dry && section.activity == INACTIVE)
+		section.activity = UNSURE; /* it may have counted on an older Apache */
+	if (outer->activity > section.activity)
+		section.activity = outer->activity;
+	return section;
+}
+
+/* Whether the directive guards something. It is tried on copies. */
+static bool is_guard(const struct htaccess_file *file, const struct directive *directive,
+		     size_t *budget)
+{
+	struct htaccess site = {.arena = file->arena};
+	struct htaccess_file trial = *file;
+	struct scope scope = *directive->scope;
+	struct directive copy = *directive;
+
+	if (strcasecmp(directive->name, "Allow") == 0)
+		return scope.access.allow_first;
+	if (htaccess_among(directive->name, "Order Deny Require RewriteCond"))
+		return !htaccess_among("granted", directive->text);
+	trial.site = &site;
+	trial.dry = true;
+	trial.guards = false;
+	copy.scope = &scope;
+	translate(&trial, &copy);
+	*budget = trial.budget;
+	return trial.guards;
+}
+
+static void take(struct htaccess_file *file, const struct section *section,
+		 struct directive *directive)
+{
+	directive->scope = section->scope;
+	if (section->activity == ACTIVE ||
+	    (section->activity == UNSURE && is_guard(file, directive, &file->budget)))
+		translate(file, directive);
+	else if (section->activity == UNSURE && strcasecmp(directive->name, "RewriteRule") == 0)
+		file->rewriting.conditions = 0;
+}
+
+static void leave(struct htaccess_file *file, const struct section *section)
+{
+	if (section->scope != section[-1].scope)
+		htaccess_access_end(file, section->scope);
+}
+
+static void go_through(struct htaccess_file *file)
+{
+	struct scope whole = {0};
+	struct section sections[SECTIONS_MAX] = {{.scope = &whole}}, *section = sections;
+	const struct directive *wrong = NULL;
+
+	for (size_t i = 0; i < file->count && !wrong; i++) {
+		struct directive *directive = &file->directive[i];
+		const char *name = directive->name;
+		if (name[0] != '<') {
+			take(file, section, directive);
+		} else if (name[1] != '/' && section < &sections[SECTIONS_MAX - 1]) {
+			section[1] = enter(file, section, directive);
+			section++;
+		} else if (name[1] == '/' && section->head &&
+			   strcasecmp(name + 2, section->head->name + 1) == 0) {
+			leave(file, section--);
+		} else {
+			wrong = directive;
+		}
+	}
+	if (wrong)
+		htaccess_lose(file, wrong, "it fits no open section. The rest was not read");
+	for (; section > sections; section--) {
+		htaccess_note(file, section->head, "the section has no end");
+		leave(file, section);
+	}
+	htaccess_access_end(file, &whole);
+}
+
+/* ---- the text */
+
+/* One word from *at. A backslash of a pattern stays; it keeps a blank or a quote in the word. */
 static char *take_word(struct arena *arena, const char **at)
 {
 	const char *from = *at;
-	const char quote = *from == '"' || *from == '\'' ? *from++ : '\0';
-	const char *end = from;
+	const char quote[] = {(char)(*from == '"' || *from == '\'' ? *from++ : '\0'), '\0'};
+	const char *ends = *quote ? quote : BLANKS, *end = from;
 
-	while (*end && (quote ? *end != quote : !strchr(BLANKS, *end)))
-		end += quote && *end == '\\' && end[1] == quote ? 2 : 1;
-	char *word = arena_alloc(arena, (size_t)(end - from) + 1), *to = word;
-	for (; word && from < end; from++) {
-		if (quote && *from == '\\' && from[1] == quote)
+	while (*end && !strchr(ends, *end))
+		end += *end == '\\' && end[1] ? 2 : 1;
+	char *word = htaccess_need(arena_alloc(arena, (size_t)(end - from) + 1)), *to = word;
+	for (; from < end; from++) {
+		if (*quote && *from == '\\' && from[1] == *quote)
 			from++;
 		*to++ = *from;
 	}
-	*at = end + (quote && *end);
+	*at = end + (*end != '\0');
 	return word;
 }
 
-static bool split(struct arena *arena, const char *text, struct words *words)
+static void trim(char *line, const char *characters)
 {
-	for (text += strspn(text, BLANKS); *text; text += strspn(text, BLANKS))
-		if (!words_add(arena, words, take_word(arena, &text)))
-			return false;
-	return true;
+	for (size_t length = strlen(line); length > 0 && strchr(characters, line[length - 1]);)
+		line[--length] = '\0';
 }
 
-/* <Files NAME>, <Files ~ PATTERN>, <FilesMatch PATTERN>. Others only say when their lines count. */
-static void enter(struct htaccess *htaccess, char *line)
+static void add_directive(struct htaccess_file *file, char *line, int number)
 {
-	struct words words = {0};
+	struct directive directive = {.number = number};
 
-	line[strcspn(line, ">")] = '\0';
-	if (strncasecmp(line, "</Files", 7) == 0)
-		htaccess->files = NULL;
-	else if (strncasecmp(line, "<Files", 6) == 0 && split(htaccess->arena, line, &words) &&
-		 words.count > 1)
-		htaccess->files = words.word[words.count - 1];
+	line += strspn(line, BLANKS);
+	if (!line[0] || line[0] == '#')
+		return;
+	if (line[0] == '<' && strchr(line, '>'))
+		*strrchr(line, '>') = '\0';
+	trim(line, BLANKS);
+	const size_t length = strcspn(line, BLANKS);
+	directive.name = htaccess_need(arena_strndup(file->arena, line, length));
+	directive.text = line + length + strspn(line + length, BLANKS);
+	/* Apache knows no comment behind a directive, but most directives overlook one. */
+	for (const char *at = directive.text; *at && (*at != '#' || directive.words.count < 2);
+	     at += strspn(at, BLANKS))
+		if (!words_add(file->arena, &directive.words, take_word(file->arena, &at)))
+			htaccess_need(NULL);
+	file->directive = htaccess_need(
+		arena_grow(file->arena, file->directive, file->count, sizeof(directive)));
+	file->directive[file->count++] = directive;
 }
 
-/* The next line with what `\` ties to it; NULL at the end. */
-static char *next_line(struct arena *arena, const char **at, int *number)
+/* Any encoding will do that has ASCII in it. A backslash at its end ties a line to the next. */
+static void read_directives(struct htaccess_file *file, const char *text, size_t size)
 {
-	char *line = NULL;
+	char *copy = htaccess_need(arena_strndup(file->arena, text, size));
+	char *line = copy, *to = copy;
+	int number = 1, first = 1;
 
-	for (bool more = true; more && **at; ++*number) {
-		size_t length = strcspn(*at, "\n");
-		const char *from = *at;
-		*at += length + (from[length] == '\n');
-		more = length > 0 && from[length - 1] == '\\';
-		line = arena_printf(arena, "%s%.*s", line ? line : "", (int)(length - more), from);
-		if (!line)
-			return NULL;
+	for (const char *at = copy + (strncmp(copy, "\xef\xbb\xbf", 3) == 0 ? 3 : 0); *at; at++) {
+		if (at[0] == '\r' && at[1] == '\n')
+			continue;
+		if (*at != '\n') {
+			*to++ = *at;
+			continue;
+		}
+		number++;
+		if (to > line && to[-1] == '\\') {
+			to--;
+			continue;
+		}
+		*to++ = '\0';
+		add_directive(file, line, first);
+		line = to;
+		first = number;
 	}
-	return line;
+	*to = '\0';
+	add_directive(file, line, first);
+}
+
+/* RewriteEngine and RewriteBase count for the whole file, wherever they stand. */
+static void prepare_rewriting(struct htaccess_file *file)
+{
+	const struct directive *engine = htaccess_find(file, "RewriteEngine", NULL);
+	const struct directive *base = htaccess_find(file, "RewriteBase", NULL);
+	char *path =
+		base ? TEXT(file, "%.255s", base->words.word[0]) : TEXT(file, "%s", file->folder);
+
+	trim(path, "/");
+	file->rewriting.off = engine && strcasecmp(engine->words.word[0], "off") == 0;
+	file->rewriting.base = path;
+	if (file->folder_guessed && path[0] == '/') {
+		file->folder = path;
+		htaccess_note(file, base, "the file was taken as that of the folder %s", path);
+	}
+}
+
+static bool import(struct htaccess_file *file, const char *text, size_t size)
+{
+	if (memchr(text, '\0', size)) {
+		htaccess_lose(file, NULL, "found a NUL byte, expected text (is it UTF-16?)");
+		return false;
+	}
+	file->budget = PATTERN_BYTES;
+	read_directives(file, text, size);
+	prepare_rewriting(file);
+	go_through(file);
+	return true;
 }
 
 bool htaccess_is(const char *path)
@@ -561,40 +379,35 @@ bool htaccess_is(const char *path)
 	return strstr(slash ? slash : path, "htaccess") != NULL;
 }
 
-bool htaccess_import(struct htaccess *htaccess, const char *text, size_t size, FILE *out)
+bool htaccess_import(struct htaccess *site, const char *name, const char *folder, const char *text,
+		     size_t size)
 {
-	struct arena *arena = htaccess->arena;
-	const char *plain = text_plain(arena, htaccess->left, htaccess->file, text, &size),
-		   *at = plain ? arena_strndup(arena, plain, size) : NULL;
-	int next = 1, number = 1;
+	struct htaccess_file file = {.site = site,
+				     .arena = site->arena,
+				     .name = name,
+				     .folder = folder ? folder : "",
+				     .folder_guessed = !folder};
 
-	for (char *line; at && (line = next_line(arena, &at, &next)); number = next) {
-		line += strspn(line, BLANKS);
-		const size_t length = strcspn(line, BLANKS);
-		struct directive directive = {.number = number};
-		if (line[0] == '<')
-			enter(htaccess, line);
-		if (strchr("#<", line[0])) /* an empty line, too */
-			continue;
-		directive.name = arena_strndup(arena, line, length);
-		directive.text = line + length + strspn(line + length, BLANKS);
-		if (directive.name && split(arena, directive.text, &directive.words))
-			take(htaccess, &directive);
-	}
-	for (size_t i = 0; i < htaccess->lines.count; i++)
-		fprintf(out, "%s\n", htaccess->lines.word[i]);
-	return at != NULL;
+	if (*file.folder && htaccess_denies(text, size))
+		htaccess_comment(&file, TEXT(&file, "%s denies something:", name));
+	return import(&file, text, size);
+}
+
+void htaccess_unreadable(struct htaccess *site, const char *name, const char *why)
+{
+	struct htaccess_file file = {.site = site, .arena = site->arena, .name = name};
+
+	htaccess_lose(&file, NULL, "cannot be read: %s", why);
 }
 
 bool htaccess_denies(const char *text, size_t size)
 {
-	static const char *const signs[] = {"deny", "denied", "require ", "[F",	  ",F",
-					    "[G",   "=40",    " 40",	  "gone", "engine off"};
-	char *copy = strndup(text, size);
-	bool denies = !copy || strlen(copy) != size;
+	struct arena arena = {0};
+	struct htaccess site = {.arena = &arena};
+	struct htaccess_file file = {
+		.site = &site, .arena = &arena, .name = "", .folder = "", .dry = true};
 
-	for (size_t i = 0; !denies && i < sizeof(signs) / sizeof(signs[0]); i++)
-		denies = strcasestr(copy, signs[i]) != NULL;
-	free(copy);
-	return denies;
+	import(&file, text, size);
+	arena_free(&arena);
+	return file.guards;
 }

@@ -1,39 +1,33 @@
-/* Apache's rules for a site: whatever is in them, what comes out are lines that our own reader can
- * read. */
+/* Apache's rules for a site: whatever is in them, what comes out are single lines of clean text. */
 #include <assert.h>
 #include <stdint.h>
-#include <stdlib.h>
+#include <string.h>
 
 #include "src/config/htaccess.h"
-#include "src/config/lines.h"
+#include "src/config/text.h"
 #include "tests/fuzz/quiet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static void assert_lines(struct arena *arena, const struct words *lines)
+{
+	static struct config_report report;
+
+	for (size_t i = 0; i < lines->count; i++) {
+		size_t size = strlen(lines->word[i]);
+		assert(!strchr(lines->word[i], '\n'));
+		assert(text_plain(arena, &report, "x", lines->word[i], &size));
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct config_report left, found;
 	struct arena arena = {0};
-	char *text = NULL;
-	size_t bytes = 0;
-	FILE *out = open_memstream(&text, &bytes);
+	struct htaccess site = {.arena = &arena};
 
-	assert(out);
-	left = found = (struct config_report){0};
-	struct htaccess htaccess = {.arena = &arena, .file = ".htaccess", .left = &left};
-	const bool good = htaccess_import(&htaccess, (const char *)data, size, out);
-	fclose(out);
-	struct lines lines;
-	struct line line;
-	struct words words;
-	if (good && bytes < FILE_BYTES_MAX) {
-		assert(lines_init(&lines, &arena, &found, "x", text, bytes));
-		while (lines_next(&lines, &line)) {
-			const struct place place = {&found, "x", line.number, line.key};
-			words_split(&arena, &place, line.value, &words);
-		}
-	}
-	free(text);
+	htaccess_import(&site, ".htaccess", size % 2 ? "/blog" : NULL, (const char *)data, size);
+	assert_lines(&arena, &site.lines);
+	assert_lines(&arena, &site.notes);
 	arena_free(&arena);
 	return 0;
 }
