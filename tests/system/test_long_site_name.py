@@ -1,0 +1,46 @@
+"""A customer's domain has more than 31 characters, and an umlaut. Her section is called as she writes it, and so is her site everywhere."""
+
+import os
+import sys
+
+sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
+from network import Inside  # noqa: E402
+from supervised import wait_for  # noqa: E402
+from test_https import change_cluster, names, needs_tls, secure_site  # noqa: E402
+from test_sandbox import pytestmark  # noqa: E402, F401
+from test_sites import said  # noqa: E402
+from test_transfer import Customers, needs_ssh  # noqa: E402
+
+TYPED = "Bäckerei-und-Konditorei-Müller.example"
+HOST = TYPED.lower().encode("idna").decode()
+SHORT = "xn--bckerei-und-kondit-ba953e1b"
+SECTION = f"[share {TYPED}]\naddress = nfs-a\nuser = 1003\n"
+
+
+@needs_tls
+def test_it_has_pages_a_certificate_and_services_that_verbs_find():
+    s = secure_site({"srv/a.example/index.php": "<?php echo 'A';", f"srv/{SHORT}/index.php": "<?php error_log('bread'); echo __DIR__;",
+                     f"srv/{SHORT}/.sessions/": None})
+    change_cluster(s, end=SECTION + "names = Brot.example., kuchen.example")
+    with s:
+        for name in ("certificates", "lighttpd", f"php-cgi@{SHORT}"):
+            s.wait_state(name, "ready")
+        with Inside(f"/proc/{s.main_pid()}/ns/net"):
+            for host in (HOST, f"www.{HOST}", "brot.example", "kuchen.example"):
+                wait_for(host, lambda host=host: said(host) == (200, f"/srv/{SHORT}"))
+            wait_for("its certificate", lambda: said(HOST, port=443) and set(names(HOST)) == {HOST, f"www.{HOST}", "brot.example", "kuchen.example"})
+        for name in (TYPED, HOST, SHORT):
+            assert f"php-cgi@{SHORT}" in s.ctl("status", f"php-cgi@{name}").stdout
+            assert s.ctl("log", f"php-cgi@{name}").returncode == 0
+
+
+@needs_ssh
+def test_she_logs_in_by_either_name(tmp_path):
+    s = Customers(tmp_path)
+    os.mkdir(f"{s.stage}/srv/{SHORT}")
+    change_cluster(s, end=SECTION + f"ssh-key = {s.keys['eve']}")
+    with s:
+        s.in_network("sh", "-c", f"chown 1003 /srv/{SHORT}; echo bread >/srv/{SHORT}/menu.txt")
+        for login in (HOST, SHORT):
+            assert "menu.txt" in s.sftp("eve", "ls", login).stdout
+            assert s.sftp("bob", "ls", login).returncode != 0
