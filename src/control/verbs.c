@@ -56,6 +56,7 @@ static const struct verb verbs[] = {
 	{"certificate", cmd_certificate, "", "the sites' certificates, and until when"},
 	{"certificate", cmd_certificate, "put SITE [FILE...]", "take one's own: its key and chain"},
 	{"certificate", cmd_certificate, "remove SITE", "do without one's own again"},
+	{"certificate", cmd_certificate, "renew SITE", "get a new key and certificate now"},
 	{"quota", cmd_quota, "", "what each site has filled, and may fill"},
 	{"learn", cmd_learn, "SERVICE [SECONDS] [--force]", "which system calls it makes"},
 	{"poweroff", cmd_shut_down, "", "stop all in order, then switch off"},
