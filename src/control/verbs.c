@@ -67,7 +67,7 @@ static const struct verb verbs[] = {
 	{"audit", cmd_audit,
 	 "[SERVICE] [--profile=NAME] [--node=NAME] [--config=DIR] [--accounts=DIR]",
 	 "what services may still do, as a score"},
-	{"import", cmd_import, "FILE", "a systemd unit or .htaccess, in our words"},
+	{"import", cmd_import, "FILE|DIR", "a systemd unit or .htaccess, in our words"},
 	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "ask one PHP node directly"},
 	{"keygen", cmd_keygen, "", "make a node's pair of keys"},
 	{"image", cmd_tool, "--profile=ROLE --out=DIR", "bake the VM image of a role"},
