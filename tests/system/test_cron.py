@@ -29,12 +29,13 @@ needs_php = pytest.mark.skipif(not (os.path.exists(PHP) and os.path.exists(CLI))
 
 
 class Tasks(Site):
-    def __init__(self):
-        if time.time() % 60 > 30:
+    def __init__(self, tasks=TASKS):
+        if tasks == TASKS and time.time() % 60 > 30:
             time.sleep(61 - time.time() % 60)  # so that no minute ends meanwhile, in which all would be due again
         # The supervisor's own directory lies in /tmp here, where the service is to tell how it is.
-        services = {"cron@": of("php-cgi", "cron@").replace("private-tmp = yes\n", ""), "network": NOTHING}
-        super().__init__(services, "log cron@%{shares.cron}", {f"{SHARE}/task.php": TASK}, more=TASKS)
+        service = of("php-cgi", "cron@").replace("private-tmp = yes\n", "").replace("writable = ", "writable = /tmp ")
+        services = {"cron@": service, "network": NOTHING}
+        super().__init__(services, "log cron@%{shares.cron}", {f"{SHARE}/task.php": TASK}, more=tasks)
 
     def __enter__(self):
         super().__enter__()
@@ -85,3 +86,27 @@ def test_what_was_due_is_run_once_by_one_node():
             other.wait()
         wait_for("its turn", lambda: s.status("cron@b.example")["why"] == "runs the site's tasks")
         assert len(s.done()) == 3
+
+
+HOSTILE = """<?php
+$socket = stream_socket_client('udg://@RUN@/notify');
+fwrite($socket, "ALARM=forged: by a task\\nSTOPPING=1");
+file_put_contents('child.php', '<?php echo ini_get("memory_limit"), " ", ini_get("include_path"), " ", ini_get("error_reporting"), " ",
+    ini_get("date.timezone"), " ", preg_match("/a+/", "a"), " ", (new ReflectionFunction("mail"))->isUserDefined();');
+$php = proc_open([PHP_BINARY, 'child.php'], [1 => ['pipe', 'w']], $pipes);
+echo 'HOME=', getenv('HOME'), ', child: ', stream_get_contents($pipes[1]), ".\\n";
+"""
+
+
+@needs_php
+@pytest.mark.skipif(SANITIZED, reason="about the cage; once is enough")
+def test_a_task_has_a_home_and_a_php_with_the_sites_settings_but_cannot_speak_for_its_service():
+    """composer and wp-cli need HOME, and start PHP again. A task could also raise alarms, and make the node unready."""
+    with Tasks("memory = 64M\nphp = include_path=.:/a;b error_reporting=E_ERROR|E_PARSE\ncron = * * * * * php other.php\n") as s:
+        s.in_network("tee", f"/{SHARE}/other.php", input=HOSTILE.replace("@RUN@", s.run))
+        s.put_back(120)
+        s.ctl("start", "cron@b.example")
+        wait_for("the end of the task", lambda: ": ended " in s.log() or "forged" in s.messages())
+        assert "HOME=/srv/b.example, child: 67108864 .:/a;b 5 UTC 1 1.\n" in s.log()
+        assert "forged" not in s.messages() and "readiness message refused" in s.messages()
+        assert s.state("cron@b.example") == "ready"

@@ -97,8 +97,9 @@ def test_a_page_that_eats_all_memory_costs_its_own_worker_only(cluster):
     # The kernel may take a second one while the first still gives its memory back.
     assert 1 <= len(before[0] - cluster.workers("php1", PAGES)) <= 2
     assert cluster.service("php1", PAGES)["starts"] == before[1]
-    assert "killed: out of memory (of the machine)" in cluster.do("php1", "log", PAGES, "-n", "1000")
+    assert "killed: out of memory (slice-memory-max)" in cluster.do("php1", "log", PAGES, "-n", "1000")
     assert cluster.service("php1", "gossip")["starts"] == 1
+    cluster.do("php1", "restart", "site-limits")  # ends its alarm
     assert cluster.fcgi("php1", "who.php")["php"] == "php1"
 
 

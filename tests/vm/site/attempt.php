@@ -157,6 +157,10 @@ $attempts = [
 	'replication of the other' => fn() => !forbidden('tcp://10.77.0.12:7788'),
 	'lock manager' => fn() => !forbidden('tcp://10.77.0.11:21064'),
 	'views of the lock manager' => fn() => !forbidden('tcp://10.77.0.12:7789'),
+	'file server, as any user' => fn() => !forbidden('tcp://10.77.0.101:2049'),
+	'file server, by IPv6' => fn() => !forbidden('tcp://[::ffff:10.77.0.101]:2049'),
+	'port mapper' => fn() => !forbidden('udp://10.77.0.11:111'),
+	'names of changed files' => fn() => !forbidden('tcp://10.77.0.11:2050'),
 	'raw socket' => fn() => socket_create(AF_INET, SOCK_RAW, 1) !== false,
 ];
 $controls = [

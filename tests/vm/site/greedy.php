@@ -1,0 +1,81 @@
+<?php
+/* Takes too much of one thing, as ?do= says, and reports how far it got. As a scheduled task it starts PHP, then takes processes and memory. */
+error_reporting(0);
+ini_set('memory_limit', '-1');
+
+function hold_memory(int $mib, int $seconds): bool
+{
+	$picture = str_repeat('x', $mib << 20);
+	sleep($seconds);
+	return strlen($picture) > 0;
+}
+
+function fill_tmp(): int
+{
+	for ($mib = 0; $mib < 200 && file_put_contents(tempnam('/tmp', 'left'), str_repeat('x', 1 << 20)); $mib++);
+	return $mib;
+}
+
+/* Kernel memory: buffers of sockets that nobody reads. */
+function fill_sockets(): int
+{
+	for ($kept = []; count($kept) < 500 && $pair = stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0); $kept[] = $pair)
+		foreach ($pair as $socket)
+			stream_set_blocking($socket, false) && fwrite($socket, str_repeat('x', 1 << 20));
+	return count($kept);
+}
+
+function spin(int $seconds): bool
+{
+	for ($end = time() + $seconds; time() < $end;)
+		md5('x');
+	return true;
+}
+
+/* What file_put_contents said, and what the file has. */
+function save(string $name, int $kib): array
+{
+	$said = file_put_contents(__DIR__ . "/$name", str_repeat('x', $kib << 10));
+	return [$said, strlen(file_get_contents(__DIR__ . "/$name"))];
+}
+
+/* In small pieces, as PHP stores an upload. */
+function write_pieces(int $files, int $pieces, int $kib): float
+{
+	$begun = microtime(true);
+	for ($i = 0; $i < $files; $i++) {
+		$file = fopen(__DIR__ . '/pieces', 'w');
+		for ($k = 0; $k < $pieces; $k++)
+			fwrite($file, str_repeat('x', $kib << 10));
+		fclose($file);
+	}
+	$seconds = microtime(true) - $begun;
+	unlink(__DIR__ . '/pieces');
+	return round($seconds, 2);
+}
+
+function task(): void
+{
+	if (file_exists('task.json'))
+		return;
+	$php = proc_open([PHP_BINARY, '-r', 'echo ini_get("memory_limit"), " ", (int)extension_loaded("mysqli");'], [1 => ['pipe', 'w'], 2 => ['redirect', 1]], $pipes);
+	$said = stream_get_contents($pipes[1]);
+	proc_close($php);
+	for ($forks = 0; $forks < 200 && ($pid = pcntl_fork()) >= 0; $forks++)
+		if ($pid === 0)
+			exit; // a zombie counts as a process, and needs no memory
+	file_put_contents('task.json', json_encode(['node' => gethostname(), 'home' => getenv('HOME'), 'php' => $said, 'forks' => $forks]));
+	sleep(12); // until the refused fork has been noticed
+	hold_memory(400, 0);
+}
+
+if (PHP_SAPI === 'cli')
+	exit(task());
+echo json_encode(match ($_GET['do']) {
+	'memory' => hold_memory((int)$_GET['mib'], (int)$_GET['s']),
+	'tmp' => fill_tmp(),
+	'sockets' => fill_sockets(),
+	'spin' => spin((int)$_GET['s']),
+	'save' => save($_GET['name'], (int)$_GET['kib']),
+	'pieces' => write_pieces((int)$_GET['files'], (int)$_GET['pieces'], (int)$_GET['kib']),
+}), "\n";

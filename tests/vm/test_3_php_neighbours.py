@@ -1,0 +1,161 @@
+"""One site takes all that it can get of a php node. It gets the errors, `why` names it, and its neighbour goes on.
+
+Without limits for each site, a.example's pages took the node's memory and the kernel killed b.example's workers.
+"""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import time
+
+import pytest
+
+from nodes import NODES, PORTS, SHARES, of_role, wait_for
+
+SLICE = "/sys/fs/cgroup/supervisor/slice={}/{}"
+GREEDY = "[share a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\n"
+SMALL = "\n[share small.example]\naddress = nfs-b\nuser = 1009\nquota = 4M\nworkers = 1\nseed = /usr/share/supervisor/site/b.example\n"
+
+
+def apply(cluster, text):
+    path = os.path.join(cluster.directory, "cluster.conf")
+    with open(path, "w", encoding="ascii") as file:
+        file.write(text)
+    cluster.demo("apply", path)
+    cluster.wait_ready()
+
+
+@contextlib.contextmanager
+def changed(cluster, change):
+    with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
+        before = file.read()
+    try:
+        apply(cluster, change(before))
+        yield
+    finally:
+        apply(cluster, before)
+
+
+@pytest.fixture(autouse=True)
+def the_neighbour_notices_nothing(cluster):
+    def state():
+        return {node: (cluster.workers(node, "php-cgi@b.example"), cluster.service(node, "gossip")["starts"]) for node in of_role("php")}
+    before = state()
+    yield
+    assert state() == before
+    assert all(cluster.members("web1")[node]["ready"] for node in of_role("php"))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_alarm_is_left(cluster):
+    yield
+    for node in of_role("php"):
+        cluster.do(node, "restart", "php-cgi@a.example")
+        cluster.do(node, "restart", "site-limits")
+
+
+def wait_named(cluster, node, *parts):
+    def named():
+        lines = [line for line in cluster.do(node, "why").splitlines() if line.startswith("alarm site-limits: site-limit: ")]
+        assert not any("b.example" in line for line in lines)
+        return any(all(part in phrase for part in ("a.example", *parts)) for line in lines for phrase in line.split("; "))
+    wait_for(f"why names {parts}", named)
+
+
+def ask_many(cluster, pool, count, query):
+    return [pool.submit(cluster.get, f"/greedy.php?{query}") for _ in range(count)]
+
+
+def test_temporary_files_fill_only_its_own_tmp(cluster):
+    limit = int(cluster.read("php1", SLICE.format("a.example", "memory.max")))
+    assert 0 < cluster.fcgi("php1", "greedy.php", do="tmp") << 20 <= limit // 4
+    wait_named(cluster, "php1", "/tmp", "total-memory")
+    assert cluster.fcgi("php1", "who.php")["php"] == "php1"
+
+
+def test_its_pages_run_out_of_its_own_memory(cluster):
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        pages = ask_many(cluster, pool, 16, "do=memory&mib=30&s=5")
+        while True:
+            assert cluster.page("/greedy.php?do=memory&mib=20&s=0", "b.example") is True
+            if all(page.done() for page in pages):
+                break
+    assert any(page.result()[0] >= 500 for page in pages)
+    wait_named(cluster, "php1", "ran out of", "key total-memory")
+
+
+def test_socket_buffers_count_as_its_memory(cluster):
+    def killed():
+        return int(cluster.read("php2", SLICE.format("a.example", "memory.events")).partition("oom_kill ")[2].split()[0])
+    before = killed()
+    cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=sockets", timeout=120)
+    assert killed() > before
+    for name in ("fs/file-max", "net/ipv4/tcp_mem", "net/ipv4/udp_mem"):
+        assert int(cluster.read("php2", f"/proc/sys/{name}").split()[0]) >= 1 << 28, "one site could reach the machine's limit"
+
+
+def test_one_busy_page_of_the_neighbour_gets_as_much_processor_time_as_all_of_its_own(cluster, measured):
+    def used():
+        return [int(cluster.read("php1", SLICE.format(site, "cpu.stat")).split()[1]) for site in ("a.example", "b.example")]
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        ask_many(cluster, pool, 16, "do=spin&s=15")
+        time.sleep(2)
+        before = used()
+        assert cluster.fcgi("php1", "greedy.php", "b.example", do="spin", s=6)
+        own, neighbour = (now - then for now, then in zip(used(), before))
+    measured("processor time of 8 busy pages, and of the neighbour's one, s", (round(own / 1e6, 1), round(neighbour / 1e6, 1)))
+    assert own > 0 and neighbour > own / 3  # an eighth, if the kernel shared by process
+
+
+def test_a_page_reaches_no_port_or_socket_of_the_nodes(cluster):
+    """Whatever listens on a php or data node, as their kernels list it: the neighbour's FastCGI port and the file server among it."""
+    def ports(node):
+        rows = [line.split() for name in ("tcp", "tcp6") for line in cluster.read(node, f"/proc/net/{name}").splitlines()[1:]]
+        return {int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == "0A"}
+    names = {line.split()[7] for line in cluster.read("php1", "/proc/net/unix").splitlines()[1:] if len(line.split()) > 7}
+    names.add("/run/supervisor/control")
+    targets = [f"tcp://{NODES[node]}:{port}" for node in ("php1", "php2", "data1") for port in ports(node)]
+    targets += [f"tcp://127.0.0.1:{PORTS['b.example']}", *(f"tcp://{address}:2049" for address, _ in SHARES.values())]
+    targets += [f"{kind}://{name}" for name in names for kind in ("unix", "udg")]
+    assert f"tcp://{NODES['php2']}:{PORTS['b.example']}" in targets
+    web = "tcp://10.77.0.100:80"
+    assert cluster.fcgi("php1", "reach.php", to=web) == [web]
+    assert [found for at in range(0, len(targets), 4) for found in cluster.fcgi("php1", "reach.php", to=",".join(targets[at:at + 4]))] == []
+
+
+def test_the_classic_leaks_of_shared_hosting_are_closed(cluster):
+    """As tests/system/test_php_neighbours.py, but over NFS and with APCu."""
+    look = {"site": "b.example", "pid": cluster.fcgi("php1", "secrets.php", "b.example", keep=1)["pid"]}
+    own = cluster.fcgi("php1", "secrets.php", "b.example", **look)
+    assert own["found"] == own["all"]
+    assert cluster.fcgi("php1", "secrets.php", **look)["found"] == []
+
+
+def test_a_file_larger_than_its_memory_can_be_written(cluster):
+    """Pages that wait to be sent to the file server count as the site's memory."""
+    limit = int(cluster.read("php1", SLICE.format("a.example", "memory.max")))
+    assert cluster.fcgi("php1", "greedy.php", timeout=300, do="pieces", files=1, pieces=(limit >> 20) + 4, kib=1024) > 0
+
+
+def test_tasks_and_quota(cluster, measured):
+    """They share one change of the cluster file, which takes long."""
+    with changed(cluster, lambda text: text.replace("[share a.example]\n", GREEDY) + SMALL):
+        def small(query):
+            return cluster.page(f"/greedy.php?{query}", "small.example")
+        wait_for("the new site", lambda: cluster.get("/who.php", "small.example")[0] == 200 and "/srv/small.example" in cluster.mounts("php1"))
+        for query in ("files=30&pieces=1&kib=4", "files=1&pieces=400&kib=5", "files=1&pieces=1&kib=2000"):
+            for site in ("b.example", "small.example") * 2:
+                measured(f"{site} {query}", cluster.page(f"/greedy.php?do=pieces&{query}", site))
+        assert small("do=save&name=fits&kib=64") == [64 << 10, 64 << 10]
+        for name, kib in (("large", 6000), ("next", 2000), ("last", 8)):
+            said, has = small(f"do=save&name={name}&kib={kib}")
+            assert said is False or said == has, "PHP reported success, and the file is short"
+            assert said is False or name != "large"
+
+        task = json.loads(wait_for("the task", lambda: (answer := cluster.get("/task.json"))[0] == 200 and answer[1]))
+        print(task)
+        wait_named(cluster, task["node"], "128 processes", "key processes")
+        wait_for("its end", lambda: "out of memory (slice-memory-max)" in cluster.console(task["node"]))
+        assert (task["home"], task["php"]) == ("/srv/a.example", f"{100 << 20} 1")
+        assert 100 < task["forks"] < 128
