@@ -32,7 +32,8 @@ static bool publish(struct challenge *challenge, const char *token, const char *
 	const size_t length = strlen(response);
 
 	snprintf(draft, sizeof(draft), "%s/" CHALLENGE_FOLDER, challenge->store);
-	mkdir(draft, 0755);
+	mkdir(draft, 0700);
+	chmod(draft, 0755); /* for lighttpd */
 	snprintf(draft, sizeof(draft), "%s/" CHALLENGE_FOLDER "/.new", challenge->store);
 	snprintf(path, PAIR_PATH_BYTES, "%s/" CHALLENGE_FOLDER "/%.200s", challenge->store, token);
 	const int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);

@@ -58,6 +58,11 @@ bool uacme_prepare(const char *account_key)
 	       uacme_give(UACME_WORK "/private/key.pem", account_key);
 }
 
+static int become_user(void)
+{
+	return getgid() == 0 ? 0 : setuid(getgid());
+}
+
 static int confine(void)
 {
 	static const struct landlock_rule rules[] = {{UACME_WORK, LANDLOCK_WRITE},
@@ -65,8 +70,9 @@ static int confine(void)
 						     {"/proc/self/exe", LANDLOCK_READ}};
 
 	if (landlock_restrict_to_system(rules, sizeof(rules) / sizeof(rules[0])) < 0 ||
-	    (getgid() != 0 && setuid(getgid()) < 0))
+	    become_user() < 0)
 		return -1;
+	umask(027); /* the service reads the certificate as one of the group */
 	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 }
 
@@ -130,6 +136,18 @@ static bool attend(const struct order *order, int output, int hook, struct uacme
 	return !running;
 }
 
+/* The service has no capability to signal another user's process. */
+static void kill_as_user(pid_t pid)
+{
+	const pid_t helper = fork();
+
+	if (helper == 0)
+		_exit(become_user() < 0 || kill(pid, SIGKILL) < 0);
+	if (helper < 0)
+		fatal("end " UACME);
+	waitpid(helper, NULL, 0);
+}
+
 /* Its output ends a moment before it does. One that goes on without any is not waited for. */
 static bool ends_well(pid_t pid, bool ending)
 {
@@ -138,7 +156,7 @@ static bool ends_well(pid_t pid, bool ending)
 
 	while (waitpid(pid, &status, WNOHANG) == 0) {
 		if (loop_now_ms() >= end_ms)
-			kill(pid, SIGKILL);
+			kill_as_user(pid);
 		poll(NULL, 0, 10);
 	}
 	return status == 0;
