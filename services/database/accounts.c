@@ -55,11 +55,13 @@ static void print_account(FILE *to, const char *site, const char *name, const ch
 	/* Release 1.2.0 gave a site called "mysql" the server's own database. */
 	if (!database_may_have_site_name(site))
 		fprintf(to, "DROP USER IF EXISTS '%s'@'%%';\n", site);
+	/* CREATE DATABASE IF NOT EXISTS would wait for every table lock of the site. */
 	fprintf(to,
-		"CREATE DATABASE IF NOT EXISTS `%s`;\n"
+		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
+		"SCHEMA_NAME = BINARY '%s') THEN CREATE DATABASE `%s`; END IF//\nDELIMITER ;\n"
 		"CREATE USER IF NOT EXISTS '%s' IDENTIFIED BY '%s';\n"
 		"ALTER USER '%s' IDENTIFIED BY '%s';\n",
-		name, name, password, name, password);
+		name, name, name, password, name, password);
 	/* Only once: a site that is over its size limit has lost some privileges (limits.h). */
 	fprintf(to,
 		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM mysql.db WHERE User = '%s') THEN "

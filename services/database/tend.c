@@ -3,12 +3,14 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <time.h>
+#include <string.h>
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
 #include "services/database/name.h"
+#include "services/database/dump_nightly.h"
 #include "src/base/log.h"
+#include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	    10000
@@ -24,7 +26,7 @@
 	"('THREADS_CONNECTED','SLOW_QUERIES','QUESTIONS');\n"
 
 /* Whether it answers; -1: the client has ended. */
-static int look(struct client *client, int signals, const char *dumps)
+static int look(struct client *client, int signals)
 {
 	char line[LINE_BYTES];
 	unsigned long long queries = 0, slow = 0, connected = 0;
@@ -35,8 +37,8 @@ static int look(struct client *client, int signals, const char *dumps)
 		return answered;
 	sscanf(line, "%llu %llu %llu", &queries, &slow, &connected);
 	/* This one is connected as well. */
-	worker_status("%llu connections, %llu queries, %llu slow%s", connected ? connected - 1 : 0,
-		      queries, slow, dumps);
+	worker_status("%llu connections, %llu queries, %llu slow", connected ? connected - 1 : 0,
+		      queries, slow);
 	return 1;
 }
 
@@ -45,27 +47,6 @@ static bool is_told(int signals, int ms)
 	struct pollfd wait = {.fd = signals, .events = POLLIN};
 
 	return poll(&wait, 1, ms) > 0;
-}
-
-/* Whether each site that was due has its dump now. */
-static bool make_dumps(const char *socket, const char *data, const char *const site[], size_t count,
-		       int signals)
-{
-	const time_t now = time(NULL);
-	bool good = true;
-
-	/* A machine that does not know the day would write over another day's. */
-	if (now < CLOCK_SET_S)
-		return true;
-	for (size_t i = 0; i < count && !is_told(signals, 0); i++) {
-		if (!dump_is_due(data, site[i], now))
-			continue;
-		if (dump_make(data, site[i], socket, now) < 0)
-			good = false;
-		else
-			log_info("%s: dumped", site[i]);
-	}
-	return good;
 }
 
 /* Again and again, for a site can delete the file. False: a share is not there yet. */
@@ -89,31 +70,24 @@ static bool publish_names(const char *data, const struct site_accounts *accounts
 static int follow(struct client *client, const char *socket, const char *data,
 		  const struct site_accounts *accounts, int signals)
 {
-	const char *const *site = accounts->site;
-	const size_t count = accounts->count;
-	bool silent = false, dumped = true;
-	time_t dump_s = 0;
+	struct nightly nightly = {.socket = socket, .data = data};
+	static char alarm[ALARM_BYTES];
+	int answers;
 
-	do {
-		const int answers = look(client, signals,
-					 dumped ? "" : "; not all of them dumped, see the log");
-		if (answers < 0)
-			return -1;
-		if (is_told(signals, 0))
-			return 0;
-		if ((answers == 0) != silent) {
-			silent = answers == 0;
-			worker_alarm(silent ? "database: the server does not answer" : "", silent);
-		}
+	for (size_t i = 0; i < accounts->count; i++)
+		nightly_add(&nightly, accounts->site[i], accounts->name[i]);
+	while ((answers = look(client, signals)) >= 0 && !is_told(signals, 0)) {
+		const char *text =
+			answers ? nightly_alarm(&nightly) : "database: the server does not answer";
+		if (strcmp(text, alarm) != 0)
+			worker_alarm(text, answers == 0);
+		snprintf(alarm, sizeof(alarm), "%s", text);
 		publish_names(data, accounts);
-		/* What could not be dumped is tried again after an hour. */
-		const time_t now = time(NULL);
-		if (!silent && (dumped || now - dump_s >= 3600 || now < dump_s)) {
-			dumped = make_dumps(socket, data, site, count, signals);
-			dump_s = now;
-		}
-	} while (!is_told(signals, LOOK_MS));
-	return 0;
+		if (nightly_run(&nightly, signals, LOOK_MS))
+			break;
+	}
+	nightly_stop(&nightly);
+	return answers < 0 ? -1 : 0;
 }
 
 /* One connection, to its end: 0 if told to stop. */
