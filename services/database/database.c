@@ -10,6 +10,8 @@
  *                         an older server's files are ready for it (upgrade.h)
  *   tend [--portable-names] SOCKET DATA SITE…
  *                         looks after the server at SOCKET and the sites' databases (tend.h)
+ *   limits SOCKET DIR     holds the sites to their limits (watch.h)
+ *   tables SOCKET DIR     loads the time zones, and converts tables to InnoDB (tables.h)
  *   name SHARE SITE USER  on a php node: tells the site's pages the name of its database (name.h)
  */
 #include <dirent.h>
@@ -28,8 +30,11 @@
 #include "services/database/install.h"
 #include "services/database/lock.h"
 #include "services/database/name.h"
+#include "services/database/reserve.h"
+#include "services/database/tables.h"
 #include "services/database/tend.h"
 #include "services/database/upgrade.h"
+#include "services/database/watch.h"
 #include "src/base/log.h"
 #include "src/config/values.h"
 #include "src/worker/worker.h"
@@ -108,15 +113,20 @@ static int place(const char *directory, const char *user)
 	return lock_join((uid_t)uid) < 0;
 }
 
-/* What the server keeps of its tables in memory. The rest of a data node's memory does the same for
- * the sites' files. */
-static unsigned long pool_mib(void)
+static unsigned long memory_mib(void)
 {
 	struct sysinfo machine = {0};
 
 	sysinfo(&machine);
-	const unsigned long mib =
-		(unsigned long)((uint64_t)machine.totalram * machine.mem_unit >> 20);
+	return (unsigned long)((uint64_t)machine.totalram * machine.mem_unit >> 20);
+}
+
+/* What the server keeps of its tables in memory. The rest of a data node's memory does the same for
+ * the sites' files. */
+static unsigned long pool_mib(void)
+{
+	const unsigned long mib = memory_mib();
+
 	return mib < OTHERS_MIB + 4 * POOL_MIN_MIB ? POOL_MIN_MIB : (mib - OTHERS_MIB) / 4;
 }
 
@@ -125,6 +135,7 @@ static int prepare(const char *directory, const char *settings, char *const opti
 {
 	char path[PATH_MAX / 2];
 
+	reserve_open_for_start(directory);
 	snprintf(path, sizeof(path), "%s/temporary", directory);
 	if (mkdir(path, 0700) < 0 && errno != EEXIST) {
 		log_warn("make %s", path);
@@ -170,8 +181,9 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 static int serve(const char *lock, const char *directory, const char *settings, char **option,
 		 int count)
 {
-	char defaults[PATH_MAX], pool[64];
-	char *argument[OPTIONS_MAX + 4] = {(char *)(uintptr_t)SERVER, defaults, pool};
+	char defaults[PATH_MAX], pool[64], session[64], session_most[80];
+	char *argument[OPTIONS_MAX + 6] = {(char *)(uintptr_t)SERVER, defaults, pool, session,
+					   session_most};
 	const bool shared = strcmp(lock, "none") != 0;
 	const int held = shared ? lock_open(lock) : -1;
 	const pid_t self = getpid();
@@ -182,8 +194,11 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 		return 1;
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
 	snprintf(pool, sizeof(pool), "--innodb-buffer-pool-size=%luM", pool_mib());
+	/* For the moment before database-limits@ sees a connection that takes all memory. */
+	snprintf(session, sizeof(session), "--max-session-mem-used=%luM", memory_mib() / 2);
+	snprintf(session_most, sizeof(session_most), "--maximum-%s", session + 2);
 	for (int i = 0; i < count; i++)
-		argument[3 + i] = option[i];
+		argument[5 + i] = option[i];
 	signal(SIGCHLD, SIG_IGN); /* the server knows of no child */
 	const pid_t teller = pipe(settled) < 0 ? -1 : fork();
 	if (teller < 0) {
@@ -232,10 +247,15 @@ int database_worker(int argc, char **argv)
 		return serve(argv[2], argv[3], argv[4], argv + 5, argc - 5);
 	if (argc >= 4 && strcmp(verb, "tend") == 0)
 		return tend_sites(argv + 2, argc - 2);
+	if (argc == 4 && strcmp(verb, "limits") == 0)
+		return watch(argv[2], argv[3]) < 0;
+	if (argc == 4 && strcmp(verb, "tables") == 0)
+		tables_maintain(argv[2], argv[3]);
 	if (argc == 5 && strcmp(verb, "name") == 0 && number_in(argv[4], 1, INT32_MAX, &user))
 		return name_follow(argv[2], argv[3], (uid_t)user) < 0;
 	log_warnx("expected place DIR USER, leave, serve LOCK DIR SETTINGS [OPTION…], tend "
-		  "[--portable-names] SOCKET DATA SITE… or name SHARE SITE USER; "
+		  "[--portable-names] SOCKET DATA SITE…, limits SOCKET DIR, tables SOCKET DIR or "
+		  "name SHARE SITE USER; "
 		  "found \"%s\"",
 		  verb);
 	return 2;

@@ -27,7 +27,8 @@ static const char *const statements[] = {
 };
 
 /* The user root of this machine is the server's, by the socket file, and nobody else is. */
-static const char begin[] = "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='root';\n";
+static const char begin[] = "SET enforce_storage_engine = NULL;\nCREATE DATABASE mysql;\nUSE "
+			    "mysql;\nSET @auth_root_socket='root';\n";
 
 static int copy(FILE *to, const char *name)
 {

@@ -120,10 +120,12 @@ static pid_t start_server(const char *server, char *const option[], const char *
 	char *argument[OPTIONS_MAX] = {(char *)(uintptr_t)server};
 	size_t count = 1;
 
-	while (*option && count < OPTIONS_MAX - 4)
+	while (*option && count < OPTIONS_MAX - 5)
 		argument[count++] = *option++;
 	snprintf(place, sizeof(place), "--socket=%s", socket_path);
 	argument[count++] = place;
+	/* The server's own tables keep their engine. */
+	argument[count++] = (char *)(uintptr_t) "--enforce-storage-engine=";
 	argument[count++] = (char *)(uintptr_t) "--skip-networking";
 	argument[count++] = (char *)(uintptr_t) "--skip-grant-tables";
 	pid_t pid = fork();

@@ -1,0 +1,324 @@
+#include "services/database/limits.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define SIZE_DEFAULT	    (1024 * MIB)
+#define SIZE_LEAST	    (16 * MIB) /* of a default: the empty tables of a large application */
+#define MEMORY_LEAST	    (128 * MIB)
+#define CONNECTIONS_DEFAULT 100
+#define CONNECTIONS_MOST    400
+#define CONNECTIONS_SPARE   10 /* beyond one for each PHP worker: tasks, and `database load` */
+#define TIME_DEFAULT_MS	    (10 * 60 * 1000)
+#define ALARM_MS	    60000 /* after the last excess */
+#define BUSY_ALARM_MS	    3000
+#define LONG_MS		    1000 /* of a statement or transaction that is no ordinary page's */
+#define LOGINS_MOST	    100	 /* at once; each holds one of the server's connections */
+#define NICE_MOST	    19
+
+struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
+				 uint64_t disk_bytes, uint64_t memory_bytes)
+{
+	struct database_limits limits = share->database_limits;
+	const uint64_t size =
+		share->quota_bytes ? share->quota_bytes : MIN(SIZE_DEFAULT, disk_bytes / 8);
+	uint32_t connections = CONNECTIONS_SPARE;
+
+	for (size_t i = 0; i < cluster->node_count; i++)
+		if (strcmp(cluster->node[i].role, "php") == 0)
+			connections += share->workers;
+	if (!limits.size_bytes)
+		limits.size_bytes = MAX(size, SIZE_LEAST);
+	if (!limits.memory_bytes)
+		limits.memory_bytes = MAX(memory_bytes / 8, MEMORY_LEAST);
+	if (!limits.connections)
+		limits.connections = MIN(MAX(connections, CONNECTIONS_DEFAULT), CONNECTIONS_MOST);
+	if (!limits.cpus)
+		limits.cpus = 1;
+	if (!limits.time_ms)
+		limits.time_ms = TIME_DEFAULT_MS;
+	return limits;
+}
+
+static uint64_t size_of(const struct watched_site *site)
+{
+	return site->table_bytes + site->program_bytes;
+}
+
+static uint64_t size_allowed(const struct watched_site *site)
+{
+	const bool given = site->share->database_limits.size_bytes != 0;
+
+	return MAX(site->limits.size_bytes, given ? 0 : site->allowance);
+}
+
+static uint64_t temporary_allowed(const struct watched_site *site)
+{
+	return MAX(size_allowed(site), SIZE_LEAST);
+}
+
+static void note(const struct server_view *view, struct watched_site *site, enum excess excess)
+{
+	site->excess_until_ms[excess] = view->now_ms + ALARM_MS;
+}
+
+/*
+ * The server does not say whose temporary InnoDB tables and undo records these are. The tables are
+ * charged to the longest statement that writes, the undo records to the open transaction that has
+ * changed most rows. If none has changed any, the oldest one keeps the records of all others alive.
+ */
+static void charge_shared_files(struct server_view *view)
+{
+	const struct session *writer = NULL, *holder = NULL;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		const struct session *s = &view->session[i];
+		if (!s->site || !s->in_transaction)
+			continue;
+		if (s->running && s->writes && (!writer || s->statement_ms > writer->statement_ms))
+			writer = s;
+		if (s->transaction_ms >= LONG_MS &&
+		    (!holder || s->rows_modified > holder->rows_modified ||
+		     (s->rows_modified == holder->rows_modified &&
+		      s->transaction_ms > holder->transaction_ms)))
+			holder = s;
+	}
+	if (writer)
+		writer->site->ibtmp_bytes += view->ibtmp_growth;
+	if (holder)
+		holder->site->undo_bytes += view->undo_growth;
+}
+
+static void judge_size(const struct server_view *view, struct watched_site *site)
+{
+	const uint64_t size = size_of(site);
+	uint64_t allowed = size_allowed(site);
+
+	if (view->disk == DISK_WELL || site->size_before_low == 0)
+		site->size_before_low = size;
+	else
+		allowed = MIN(allowed, site->size_before_low + GROWTH_WHEN_LOW);
+	site->privileges = MAY_ALL;
+	if (size > allowed || view->disk == DISK_FULL)
+		site->privileges = size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER;
+	if (site->ibtmp_bytes > temporary_allowed(site) || view->no_temporary_tables)
+		site->privileges &= ~(unsigned)MAY_TEMPORARY;
+}
+
+/* Each step of nice(2) gives a thread four fifths of the weight. */
+static int nice_for(uint32_t running, uint32_t cpus)
+{
+	int nice = 0;
+
+	for (uint64_t weight = running * UINT64_C(1000);
+	     weight > cpus * UINT64_C(1000) && nice < NICE_MOST; weight = weight * 4 / 5)
+		nice++;
+	return nice;
+}
+
+/* Kills the largest sessions until the rest fits. */
+static void judge_memory(struct server_view *view, struct watched_site *site, uint64_t bytes)
+{
+	while (bytes > site->limits.memory_bytes) {
+		struct session *largest = NULL;
+		for (size_t i = 0; i < view->session_count; i++) {
+			struct session *s = &view->session[i];
+			if (s->site == site && !s->kill &&
+			    (!largest || s->memory_bytes > largest->memory_bytes))
+				largest = s;
+		}
+		if (!largest)
+			return;
+		largest->kill = true;
+		bytes -= largest->memory_bytes;
+		note(view, site, EXCESS_MEMORY);
+	}
+}
+
+/* Why a session is to be killed; EXCESSES: it is not. `count`: the site's sessions up to it. */
+static enum excess judge_session(const struct server_view *view, const struct session *s,
+				 uint32_t count)
+{
+	const struct watched_site *site = s->site;
+	const uint64_t age_ms = MAX(s->running ? s->statement_ms : 0, s->transaction_ms);
+
+	if (s->event && count > site->limits.connections)
+		return EXCESS_CONNECTIONS;
+	if (age_ms > site->limits.time_ms && !s->local)
+		return EXCESS_TIME;
+	if (site->temporary_bytes + site->undo_bytes > temporary_allowed(site) &&
+	    (s->running || s->in_transaction))
+		return EXCESS_TEMPORARY;
+	/* Sort files have no name, so they cannot be charged to a site. */
+	if (view->disk != DISK_WELL && view->disk_growth >= MIB && s->running &&
+	    s->statement_ms >= LONG_MS)
+		return EXCESS_DISK;
+	return EXCESSES;
+}
+
+static void judge_sessions(struct server_view *view, struct watched_site *site)
+{
+	uint32_t count = 0, running = 0;
+	uint64_t memory = 0;
+	bool holds_undo = false;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (s->site != site)
+			continue;
+		const enum excess excess = judge_session(view, s, ++count);
+		s->kill = excess != EXCESSES;
+		if (s->kill)
+			note(view, site, excess);
+		running += s->running;
+		memory += s->kill ? 0 : s->memory_bytes;
+		holds_undo |= !s->kill && s->transaction_ms >= LONG_MS;
+	}
+	if (!holds_undo)
+		site->undo_bytes = 0;
+	if (count >= site->limits.connections)
+		note(view, site, EXCESS_CONNECTIONS);
+	if (site->events > site->limits.connections)
+		note(view, site, EXCESS_EVENTS);
+	judge_memory(view, site, memory);
+	site->nice = nice_for(running, site->limits.cpus);
+	if (site->nice == 0 || site->busy_since_ms == 0)
+		site->busy_since_ms = view->now_ms;
+	if (view->now_ms - site->busy_since_ms >= BUSY_ALARM_MS)
+		note(view, site, EXCESS_CPUS);
+}
+
+/* A page can open connections and never log in. */
+static void judge_logins(struct server_view *view)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->session_count; i++)
+		count += !view->session[i].site;
+	for (size_t i = 0; count > LOGINS_MOST && i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (!s->site && s->statement_ms >= LONG_MS) {
+			s->kill = true;
+			view->flood_until_ms = view->now_ms + ALARM_MS;
+		}
+	}
+}
+
+bool limits_need_threads(const struct server_view *view, uint64_t idle_bytes)
+{
+	for (size_t i = 0; i < view->site_count; i++) {
+		const struct watched_site *site = &view->site[i];
+		uint32_t count = 0, running = 0;
+		for (size_t k = 0; k < view->session_count; k++) {
+			count += view->session[k].site == site;
+			running += view->session[k].site == site && view->session[k].running;
+		}
+		if (count > 0 && (site->nice > 0 || running > site->limits.cpus ||
+				  view->memory_bytes > idle_bytes + site->limits.memory_bytes / 2))
+			return true;
+	}
+	return false;
+}
+
+void limits_judge(struct server_view *view)
+{
+	view->no_temporary_tables =
+		view->disk != DISK_WELL && (view->no_temporary_tables || view->ibtmp_growth > 0);
+	charge_shared_files(view);
+	judge_logins(view);
+	for (size_t i = 0; i < view->site_count; i++) {
+		judge_size(view, &view->site[i]);
+		judge_sessions(view, &view->site[i]);
+	}
+}
+
+static unsigned long long mib(uint64_t bytes)
+{
+	return (bytes + MIB - 1) / MIB;
+}
+
+/* Begins the next part of the alarm. */
+static FILE *part(FILE *to, const char *subject)
+{
+	fprintf(to, "%s%s", ftell(to) == 0 ? "database: " : "; ", subject);
+	return to;
+}
+
+static void print_size(const struct server_view *view, const struct watched_site *site, FILE *to)
+{
+	const char *name = site->share->name;
+	const uint64_t size = size_of(site), limit = site->limits.size_bytes;
+
+	if (size > size_allowed(site))
+		fprintf(part(to, name), " is over database-size (%lluM) and cannot write",
+			mib(limit));
+	else if (!(site->privileges & MAY_GROW) && view->disk == DISK_LOW)
+		fputs(" has grown on the low disk and cannot write", part(to, name));
+	else if (size > limit)
+		fprintf(part(to, name),
+			" is over database-size (%lluM) since the upgrade, and may grow to %lluM",
+			mib(limit), mib(site->allowance));
+	else if (size > limit / 10 * 9 && size > size_allowed(site) / 10 * 9)
+		fprintf(part(to, name), " has used 90 %% of database-size (%lluM)", mib(limit));
+	if (site->ibtmp_bytes > temporary_allowed(site))
+		fprintf(part(to, name),
+			" went over database-size (%lluM) with temporary tables and can create no "
+			"more",
+			mib(limit));
+}
+
+static void print_excess(const struct watched_site *site, enum excess excess, FILE *to)
+{
+	const struct database_limits *limits = &site->limits;
+
+	switch (excess) {
+	case EXCESS_CONNECTIONS:
+		fprintf(to, " reached database-connections (%u)", limits->connections);
+		break;
+	case EXCESS_EVENTS:
+		fprintf(to,
+			" had more events than database-connections (%u): the newest are disabled",
+			limits->connections);
+		break;
+	case EXCESS_CPUS:
+		fprintf(to,
+			" runs more queries than database-cpus (%u): they have a lower priority",
+			limits->cpus);
+		break;
+	case EXCESS_MEMORY:
+		fprintf(to, " went over database-memory (%lluM): connections killed",
+			mib(limits->memory_bytes));
+		break;
+	case EXCESS_TIME:
+		fprintf(to, " went over database-time (%us): connections killed",
+			limits->time_ms / 1000);
+		break;
+	case EXCESS_TEMPORARY:
+		fprintf(to,
+			" went over database-size (%lluM) with temporary data: connections killed",
+			mib(limits->size_bytes));
+		break;
+	case EXCESS_DISK:
+	case EXCESSES:
+		fputs(" ran long statements while the disk ran out: connections killed", to);
+		break;
+	}
+}
+
+void limits_print_alarm(const struct server_view *view, FILE *to)
+{
+	if (view->disk == DISK_FULL)
+		part(to,
+		     "the disk is full: sites can only read, delete and drop until there is room");
+	else if (view->disk == DISK_LOW)
+		part(to, "the disk is low: databases cannot grow");
+	if (view->now_ms < view->flood_until_ms)
+		part(to, "a site opens many connections and does not log in");
+	for (size_t i = 0; i < view->site_count; i++) {
+		const struct watched_site *site = &view->site[i];
+		print_size(view, site, to);
+		for (enum excess excess = 0; excess < EXCESSES; excess++)
+			if (view->now_ms < site->excess_until_ms[excess])
+				print_excess(site, excess, part(to, site->share->name));
+	}
+}

@@ -1,0 +1,180 @@
+#include "services/database/tables.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "services/database/client.h"
+#include "src/base/log.h"
+#include "src/base/small_file.h"
+#include "src/service/notify_message.h"
+#include "src/worker/worker.h"
+
+#define ZONES	     "/usr/share/zoneinfo"
+#define ZONES_AS_SQL "/usr/bin/mariadb-tzinfo-to-sql"
+#define ZONES_BYTES  (4 << 20)
+#define TAKEOVER_S   5 /* in which the pages that wait for the server need the machine */
+#define RETRY_S	     60
+#define AGAIN_S	     3600 /* a site can still name another engine for each partition */
+#define LINE_BYTES   1280
+#define ROOM_TIMES   6 /* InnoDB's copy is about 3 times larger, and must leave room for others */
+
+#define QUOTED(column) "'`', REPLACE(" column ", '`', '``'), '`'"
+
+/* Each line: the engine, the size, the database and the quoted name in hexadecimal, which is safe in
+ * a statement, and the name for people. A database's MERGE tables come first. */
+#define LIST                                                                                      \
+	"SET NAMES utf8mb4;\nSELECT ENGINE, COALESCE(DATA_LENGTH + INDEX_LENGTH, 0), "            \
+	"HEX(TABLE_SCHEMA), HEX(CONCAT(" QUOTED("TABLE_SCHEMA") ", '.', " QUOTED(                 \
+		"TABLE_NAME") ")), "                                                              \
+			      "CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM "                       \
+			      "information_schema.TABLES WHERE ENGINE <> "                        \
+			      "'InnoDB' AND TABLE_SCHEMA NOT IN ('mysql', 'information_schema', " \
+			      "'performance_schema', "                                            \
+			      "'sys') ORDER BY TABLE_SCHEMA, ENGINE <> 'MRG_MyISAM';\nSELECT "    \
+			      "'';\n"
+
+/* One line of the answer. False: the client has said why not. */
+static bool ask(struct client *client, char *line, size_t bytes)
+{
+	return client_answer(client, line, bytes, -1, -1) > 0;
+}
+
+static bool has_room(const char *directory, uint64_t bytes)
+{
+	struct statvfs disk;
+
+	return statvfs(directory, &disk) == 0 &&
+	       (uint64_t)disk.f_bavail * disk.f_frsize / ROOM_TIMES > bytes;
+}
+
+/* The version is noted last, as a comment on a table: an interrupted load is done again. */
+static bool load_zones(struct client *client, const char *directory)
+{
+	static const char *const as_sql[] = {ZONES_AS_SQL, ZONES, NULL};
+	char first[64], version[16], loaded[64];
+
+	small_file_read(AT_FDCWD, ZONES "/tzdata.zi", first, sizeof(first));
+	if (sscanf(first, "# version %15[0-9a-z]", version) != 1) {
+		log_warnx(ZONES "/tzdata.zi: found no version in its first line");
+		return false;
+	}
+	fputs("USE mysql;\nSELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA "
+	      "= "
+	      "'mysql' AND TABLE_NAME = 'time_zone_leap_second';\n",
+	      client->to);
+	if (!ask(client, loaded, sizeof(loaded)))
+		return false;
+	if (strcmp(loaded, version) == 0)
+		return true;
+	if (!has_room(directory, ZONES_BYTES))
+		return false;
+	worker_status("loading the time zones of %s", version);
+	/* The server's own tables keep their engine. */
+	fputs("SET enforce_storage_engine = NULL;\n", client->to);
+	fflush(client->to);
+	if (!client_ended_well(client_run(0, fileno(client->to), as_sql)))
+		return false;
+	fprintf(client->to,
+		"ALTER TABLE time_zone_leap_second COMMENT '%s';\n"
+		"FLUSH TABLES time_zone, time_zone_name, time_zone_transition, "
+		"time_zone_transition_type;\nSELECT 'loaded';\n",
+		version);
+	while (ask(client, loaded, sizeof(loaded))) {
+		if (strcmp(loaded, "loaded") == 0) {
+			log_info("loaded the time zones of %s", version);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A connection of its own, for an error ends it. Strict: no value is changed to make it fit. */
+static bool convert(const char *socket, const char *name_in_hex)
+{
+	struct client client;
+	char line[8];
+
+	if (client_open(&client, socket) < 0)
+		return false;
+	fprintf(client.to,
+		"SET NAMES utf8mb4, lock_wait_timeout = 5, "
+		"sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES';\n"
+		"EXECUTE IMMEDIATE CONCAT('ALTER TABLE ', _utf8mb4 X'%s', "
+		"' ENGINE = InnoDB ROW_FORMAT = DEFAULT');\nSELECT '';\n",
+		name_in_hex);
+	const bool converted = ask(&client, line, sizeof(line));
+	client_close(&client);
+	return converted;
+}
+
+/* Prints the tables that stay as they are to `left`. */
+static bool convert_all(struct client *client, const char *socket, const char *directory,
+			FILE *left)
+{
+	char line[LINE_BYTES], engine[32], database[400], name[LINE_BYTES], merged[400] = "";
+	uint64_t bytes;
+	int shown = 0;
+	bool answered;
+
+	fputs(LIST, client->to);
+	while ((answered = ask(client, line, sizeof(line))) && *line) {
+		if (sscanf(line, "%31s %" SCNu64 " %399[0-9A-F] %1279[0-9A-F] %n", engine, &bytes,
+			   database, name, &shown) != 4)
+			continue;
+		if (strcmp(engine, "MRG_MyISAM") == 0)
+			memcpy(merged, database, sizeof(merged));
+		worker_status("converting %s to InnoDB", line + shown);
+		const char *obstacle = strcmp(merged, database) == 0 ? "a MERGE table needs MyISAM"
+				       : !has_room(directory, bytes) ? "no room for the copy"
+				       : !convert(socket, name)	     ? "see the log"
+								     : NULL;
+		if (!obstacle) {
+			log_info("%s: converted from %s to InnoDB", line + shown, engine);
+			continue;
+		}
+		log_warnx("%s: not converted from %s to InnoDB", line + shown, engine);
+		fprintf(left, "%s%s (%s)", ftell(left) ? ", " : "", line + shown, obstacle);
+	}
+	return answered;
+}
+
+/* Whether all is done. */
+static bool maintain(const char *socket, const char *directory)
+{
+	char left[ALARM_BYTES / 2] = "", alarm[ALARM_BYTES] = "";
+	struct client client;
+	FILE *to = fmemopen(left, sizeof(left) - 1, "w");
+
+	if (!to || client_open(&client, socket) < 0)
+		fatalx("cannot reach the server");
+	const bool listed = convert_all(&client, socket, directory, to);
+	const bool has_zones = listed && load_zones(&client, directory);
+	client_close(&client);
+	fclose(to);
+	if (*left)
+		snprintf(alarm, sizeof(alarm),
+			 "database: these tables are not InnoDB and can lose rows at a power cut: "
+			 "%s",
+			 left);
+	else if (!has_zones)
+		snprintf(alarm, sizeof(alarm), "database: %s: see the log and the free space",
+			 listed ? "the time zones are not loaded" : "the tables are not checked");
+	worker_alarm(alarm, false);
+	worker_status("%s", "");
+	return has_zones;
+}
+
+_Noreturn void tables_maintain(const char *socket, const char *directory)
+{
+	const bool stood_by = worker_gate() >= 0;
+
+	worker_await_start();
+	worker_ready();
+	sleep(stood_by ? TAKEOVER_S : 0);
+	for (;;)
+		sleep(maintain(socket, directory) ? AGAIN_S : RETRY_S);
+}

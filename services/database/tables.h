@@ -1,0 +1,12 @@
+/*
+ * The service database-tables@: work on tables that can take long. It loads the time zone tables
+ * when the image has another version of them, and converts the sites' tables to InnoDB: other
+ * engines acknowledge a row before it is on the disks.
+ */
+#ifndef SUPERVISOR_SERVICES_DATABASE_TABLES_H
+#define SUPERVISOR_SERVICES_DATABASE_TABLES_H
+
+/* `directory`: of the server's files. Never returns: a signal ends it. */
+_Noreturn void tables_maintain(const char *socket, const char *directory);
+
+#endif

@@ -1,0 +1,173 @@
+#include "services/database/usage.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+
+#define INODE_BYTES 4096 /* OCFS2 has a block for each file */
+#define IDLE_MS	    3000
+#define PAUSE_TIMES 10 /* measuring one site takes a tenth of the time at most */
+
+struct database_files {
+	uint64_t tables, temporary;
+	uint64_t
+		unconverted; /* of `tables`: MyISAM and Aria, which InnoDB makes about 3 times larger */
+};
+
+uint64_t usage_now_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static uint64_t bytes_at(int directory, const char *name)
+{
+	struct stat file;
+
+	if (fstatat(directory, name, &file, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(file.st_mode))
+		return 0;
+	return (uint64_t)file.st_size + INODE_BYTES;
+}
+
+uint64_t usage_of_file(const char *directory, const char *name)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/files/%s", directory, name);
+	return bytes_at(AT_FDCWD, path);
+}
+
+static DIR *open_database(const char *directory, const char *name)
+{
+	char path[PATH_MAX], encoded[5 * DATABASE_NAME_BYTES] = "";
+
+	/* As the server encodes a name for the filesystem. */
+	for (size_t used = 0; *name; name++)
+		used += (size_t)snprintf(encoded + used, sizeof(encoded) - used,
+					 strchr(".-", *name) ? "@%04x" : "%c", *name);
+	snprintf(path, sizeof(path), "%s/files/%s", directory, encoded);
+	return opendir(path);
+}
+
+static struct database_files scan(const char *directory, const char *name)
+{
+	struct database_files files = {0};
+	DIR *dir = *name ? open_database(directory, name) : NULL;
+
+	for (struct dirent *entry; dir && (entry = readdir(dir));) {
+		const uint64_t bytes = bytes_at(dirfd(dir), entry->d_name);
+		/* The copy that ALTER TABLE makes. A # in a table's own name is encoded. */
+		if (strncmp(entry->d_name, "#sql", 4) == 0)
+			files.temporary += bytes;
+		else
+			files.tables += bytes;
+		if (strstr(entry->d_name, ".M"))
+			files.unconverted += bytes;
+	}
+	if (dir)
+		closedir(dir);
+	return files;
+}
+
+/* The name of a query's temporary table has the id of its connection. */
+static void add_temporary_tables(const char *directory, struct server_view *view)
+{
+	char path[PATH_MAX];
+	uint64_t id;
+
+	snprintf(path, sizeof(path), "%s/temporary", directory);
+	DIR *dir = opendir(path);
+	for (struct dirent *entry; dir && (entry = readdir(dir));) {
+		if (sscanf(entry->d_name, "#sql-temptable-%*x-%" SCNx64, &id) != 1)
+			continue;
+		for (size_t i = 0; i < view->session_count; i++)
+			if (view->session[i].id == id && view->session[i].site)
+				view->session[i].site->temporary_bytes +=
+					bytes_at(dirfd(dir), entry->d_name);
+	}
+	if (dir)
+		closedir(dir);
+}
+
+static bool is_due(const struct server_view *view, const struct watched_site *site)
+{
+	uint64_t pause_ms = IDLE_MS;
+
+	for (size_t i = 0; i < view->session_count; i++)
+		if (view->session[i].site == site)
+			pause_ms = 0;
+	return site->scanned_ms == 0 ||
+	       view->now_ms >= site->scanned_ms + MAX(pause_ms, PAUSE_TIMES * site->scan_took_ms);
+}
+
+void usage_measure(const char *directory, struct server_view *view)
+{
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		site->temporary_bytes = 0;
+		if (!is_due(view, site))
+			continue;
+		const uint64_t begun_ms = usage_now_ms();
+		const struct database_files files = scan(directory, site->name);
+		site->table_bytes = files.tables;
+		site->temporary_bytes = files.temporary;
+		site->scanned_ms = view->now_ms;
+		site->scan_took_ms = MIN(usage_now_ms() - begun_ms, IDLE_MS / PAUSE_TIMES);
+	}
+	if (view->session_count > 0)
+		add_temporary_tables(directory, view);
+}
+
+static void grant_allowances(const char *directory, struct server_view *view, const char *path)
+{
+	char draft[PATH_MAX + 8];
+
+	snprintf(draft, sizeof(draft), "%s.new", path);
+	FILE *file = fopen(draft, "we");
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		const struct database_files files = scan(directory, site->name);
+		const uint64_t doubled =
+			2 * (files.tables + 2 * files.unconverted + site->program_bytes);
+		if (doubled <= site->limits.size_bytes)
+			continue;
+		site->allowance = doubled;
+		if (file)
+			fprintf(file, "%s %" PRIu64 "\n", site->share->name, doubled);
+	}
+	if (!file || fflush(file) != 0 || fsync(fileno(file)) < 0 || rename(draft, path) < 0)
+		log_warn("write %s", path);
+	if (file)
+		fclose(file);
+}
+
+void usage_load_allowances(const char *directory, struct server_view *view)
+{
+	char path[PATH_MAX], name[NAME_BYTES];
+	uint64_t bytes;
+
+	snprintf(path, sizeof(path), "%s/allowances", directory);
+	FILE *file = fopen(path, "re");
+	if (!file) {
+		if (errno != ENOENT)
+			log_warn("read %s", path);
+		grant_allowances(directory, view, path);
+		return;
+	}
+	while (fscanf(file, "%31s %" SCNu64, name, &bytes) == 2)
+		for (size_t i = 0; i < view->site_count; i++)
+			if (strcmp(view->site[i].share->name, name) == 0)
+				view->site[i].allowance = bytes;
+	fclose(file);
+}
