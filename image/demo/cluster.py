@@ -159,7 +159,7 @@ class Cluster:
 
     def _make_disks(self, app_mib):
         """Sparse files. A large application gets larger ones: it is to have room to grow."""
-        data_mib = DATA_MIB * 2 if wants_database(self.shares) else DATA_MIB
+        data_mib = DATA_MIB * 4 if wants_database(self.shares) else DATA_MIB
         for machine in self.machines.values():
             for serial, size in (("data", max(data_mib, 4 * app_mib)), ("cache", max(CACHE_MIB, 2 * app_mib))):
                 path = machine.disks.get(serial, (None,))[0]

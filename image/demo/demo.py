@@ -286,10 +286,20 @@ class Demo:
 
     def has_databases(self):
         """Whether the sites' databases are there, if they are to have any: pages are refused by a server that does not know them yet."""
-        return not recipe.wants_database(self.cluster.shares) or any(
-            service["name"].startswith("database-tend@") and service["state"] == "ready"
-            for machine in self.cluster.of_role("data")
-            for service in (self.node_status(machine, SITE_SECONDS) or {}).get("services", ()))
+        def services(role):
+            return [service for machine in self.cluster.of_role(role) if machine.running()
+                    for service in (self.node_status(machine, SITE_SECONDS) or {}).get("services", ())]
+
+        if not recipe.wants_database(self.cluster.shares):
+            return True
+        data = services("data")
+        if not any(service["name"].startswith("database-tend@") and service["state"] == "ready" for service in data):
+            return False
+        # Release 1.2.0 has no such service, and publishes no names.
+        publishes = any(service["name"].startswith("database-limits@") and service["state"] == "ready" for service in data)
+        return not publishes or all(
+            service["state"] == "ready" and "not published" not in str(service)
+            for service in services("php") if service["name"].startswith(("database-name@", "php-cgi@")))
 
     def watch(self, machine, changes, stop):
         """Thread: puts (machine, phase, detail) into the queue as the machine comes up."""
