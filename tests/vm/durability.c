@@ -14,7 +14,11 @@
  *
  * With "handles" it opens a directory by its handle, as nfsd does, while that directory is removed,
  * with nothing in the caches, again and again; "ROUND n" after each. When they wait for each other,
- * the kernel panics.
+ * the kernel prints their stacks and panics. With "removal" it stops the opener in the kernel, at
+ * each step in turn, and removes the directory just then.
+ *
+ * With "sync" it deletes a file in the middle of a quota sync, with "index" a large directory that
+ * has changed its owner; "USAGE bytes files" tells what is counted for the user afterwards.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -22,12 +26,19 @@
 #include <linux/fiemap.h>
 #include <linux/fs.h>
 #include <linux/if.h>
+#include <linux/perf_event.h>
+#include <poll.h>
 #include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/quota.h>
 #include <sys/reboot.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -50,6 +61,9 @@
 #define BACK_S	       6 /* OCFS2 gives freed space back every 2 s */
 #define OPENERS	       12
 #define DELAYS	       16
+#define USER	       1001
+#define KERNEL_PIDS    300  /* the kernel's own threads have lower numbers */
+#define INDEXED_NAMES  2000 /* their index does not fit into its root block, nor into one cluster */
 
 static void finish(void)
 {
@@ -337,16 +351,31 @@ static void *open_both(void *argument)
 	return NULL;
 }
 
+static void panic_when_hung(void)
+{
+	/* Stacks are printed at the level "info". */
+	put("/proc/sys/kernel/printk", "7\n");
+	/* A disk of a busy host may take ten seconds. */
+	put("/proc/sys/kernel/hung_task_timeout_secs", "60\n");
+	put("/proc/sys/kernel/hung_task_check_interval_secs", "1\n");
+	put("/proc/sys/kernel/hung_task_panic", "1\n");
+}
+
+/* 4: without a line in the kernel's log each time. */
+static void drop_caches(void)
+{
+	sync();
+	put("/proc/sys/vm/drop_caches", "4\n");
+	put("/proc/sys/vm/drop_caches", "3\n");
+}
+
 static void open_what_is_removed(void)
 {
 	static struct opener opener[OPENERS];
 	int mount = open("/data", O_RDONLY | O_DIRECTORY);
 
 	need(mount >= 0, "/data");
-	/* A disk of a busy host may take ten seconds. */
-	put("/proc/sys/kernel/hung_task_timeout_secs", "60\n");
-	put("/proc/sys/kernel/hung_task_check_interval_secs", "1\n");
-	put("/proc/sys/kernel/hung_task_panic", "1\n");
+	panic_when_hung();
 	pthread_barrier_init(&all_ready, NULL, OPENERS + 1);
 	for (int round = 1;; round++) {
 		need(mkdir("/data/removed", 0755) == 0, "mkdir");
@@ -359,8 +388,7 @@ static void open_what_is_removed(void)
 			take_handle("/data/removed", &opener[i].removed.head);
 			opener[i].mount = mount;
 		}
-		sync();
-		put("/proc/sys/vm/drop_caches", "3\n");
+		drop_caches();
 		for (int i = 0; i < OPENERS; i++)
 			need(pthread_create(&opener[i].thread, NULL, open_both, &opener[i]) == 0,
 			     "thread");
@@ -374,11 +402,226 @@ static void open_what_is_removed(void)
 	}
 }
 
+/*
+ * Forces an order in the kernel, without changing the module. The machine has one processor and
+ * runs with preempt=full. A kprobe wakes a real-time thread, which keeps the first thread from
+ * the processor while a second one runs until it is done or waits for the first.
+ */
+struct racer {
+	void (*act)(void);
+	int priority;
+	pthread_t thread;
+	atomic_int tid, go, done;
+};
+
+static void set_priority(int tid, int priority)
+{
+	const struct sched_param param = {.sched_priority = priority};
+
+	need(syscall(SYS_sched_setscheduler, tid, priority ? SCHED_FIFO : SCHED_OTHER, &param) ==
+			     0 ||
+		     errno == ESRCH || errno == EINVAL,
+	     "priority");
+}
+
+static void *run_racer(void *argument)
+{
+	struct racer *racer = argument;
+
+	set_priority(0, racer->priority);
+	racer->tid = (int)syscall(SYS_gettid);
+	while (!racer->go)
+		usleep(1000);
+	racer->act();
+	racer->done = 1;
+	return NULL;
+}
+
+static void start_racer(struct racer *racer)
+{
+	need(pthread_create(&racer->thread, NULL, run_racer, racer) == 0, "thread");
+	while (!racer->tid)
+		usleep(1000);
+}
+
+static const char *text_of(const char *path)
+{
+	static char text[4 * KIB];
+	int fd = open(path, O_RDONLY);
+	ssize_t length = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
+
+	text[length < 0 ? 0 : length] = '\0';
+	if (fd >= 0)
+		close(fd);
+	return text;
+}
+
+/* Readable once that thread has entered that function of the kernel. */
+static int probe(int tid, const char *function)
+{
+	struct perf_event_attr event = {
+		.type = (unsigned)atoi(text_of("/sys/bus/event_source/devices/kprobe/type")),
+		.size = sizeof(event),
+		.kprobe_func = (uintptr_t)function,
+		.sample_period = 1,
+		.wakeup_events = 1,
+	};
+	int fd = (int)syscall(SYS_perf_event_open, &event, tid, -1, -1, 0);
+
+	need(fd >= 0 &&
+		     mmap(NULL, 2 * BLOCK, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) != MAP_FAILED,
+	     function);
+	return fd;
+}
+
+/* It sleeps, and not for the disk. Its status counts how often it has run. */
+static int is_blocked(int tid)
+{
+	char path[64], before[4 * KIB];
+	unsigned reads, writes;
+
+	snprintf(path, sizeof(path), "/proc/self/task/%d/status", tid);
+	strcpy(before, text_of(path));
+	need(sscanf(text_of("/sys/block/vda/inflight"), "%u %u", &reads, &writes) == 2, "inflight");
+	return strstr(before, "State:\tD") && reads + writes == 0 &&
+	       strcmp(before, text_of(path)) == 0;
+}
+
+/* `second` happens when `first` has just entered `function`. */
+static void interleave(void (*first)(void), const char *function, void (*second)(void))
+{
+	struct racer stopped = {.act = first}, between = {.act = second, .priority = 2};
+
+	/* The kernel's threads go on meanwhile. */
+	put("/proc/sys/kernel/sched_rt_runtime_us", "-1\n");
+	for (int pid = 2; pid < KERNEL_PIDS; pid++)
+		set_priority(pid, 3);
+	start_racer(&stopped);
+	start_racer(&between);
+	struct pollfd entered = {.fd = probe(stopped.tid, function), .events = POLLIN};
+	set_priority(0, 1);
+	stopped.go = 1;
+	need(poll(&entered, 1, -1) == 1 && !stopped.done, "stop a thread in the kernel");
+	between.go = 1;
+	while (!between.done && !is_blocked(between.tid))
+		;
+	set_priority(0, 0);
+	pthread_join(stopped.thread, NULL);
+	pthread_join(between.thread, NULL);
+}
+
+static struct opener lone_opener;
+
+static void open_directory(void)
+{
+	open_handle(lone_opener.mount, &lone_opener.removed.head);
+}
+
+static void remove_directory(void)
+{
+	need(rmdir("/data/above/removed") == 0, "rmdir");
+}
+
+static void make_uncached_directory(void)
+{
+	need(mkdir("/data/above/removed", 0755) == 0, "mkdir");
+	take_handle("/data/above/removed", &lone_opener.removed.head);
+	drop_caches();
+}
+
+static void remove_at_each_step(void)
+{
+	static const char *const steps[] = {"ocfs2_test_inode_bit", "ocfs2_iget", "inode_insert5",
+					    "unlock_new_inode", "d_obtain_alias"};
+	struct file_handle *handle = &lone_opener.removed.head;
+	char link[64], path[64] = "";
+
+	lone_opener.mount = open("/data", O_RDONLY | O_DIRECTORY);
+	need(lone_opener.mount >= 0 && mkdir("/data/above", 0755) == 0, "/data");
+	panic_when_hung();
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+		make_uncached_directory();
+		printf("STEP %s\n", steps[i]);
+		fflush(stdout);
+		interleave(open_directory, steps[i], remove_directory);
+		need(open_by_handle_at(lone_opener.mount, handle, O_RDONLY) < 0 && errno == ESTALE,
+		     "the handle is stale afterwards");
+	}
+	/* Left alone, it is found, and so is the path to it. */
+	make_uncached_directory();
+	snprintf(link, sizeof(link), "/proc/self/fd/%d",
+		 open_by_handle_at(lone_opener.mount, handle, O_RDONLY));
+	need(readlink(link, path, sizeof(path) - 1) > 0, "open by handle");
+	printf("PATH %s\nENDED\n", path);
+}
+
+/* OCFS2 syncs a user's usage every 10 s, and at once when a limit is set. */
+static void sync_quota(void)
+{
+	struct dqblk limits = {.dqb_valid = QIF_LIMITS};
+
+	need(quotactl(QCMD(Q_SETQUOTA, USRQUOTA), "/dev/vda", USER, (char *)&limits) == 0,
+	     "set quota");
+}
+
+static void print_usage(void)
+{
+	struct dqblk found;
+
+	sync_quota();
+	need(quotactl(QCMD(Q_GETQUOTA, USRQUOTA), "/dev/vda", USER, (char *)&found) == 0,
+	     "get quota");
+	printf("USAGE %lld %lld\n", (long long)found.dqb_curspace, (long long)found.dqb_curinodes);
+}
+
+static int deleted_file;
+
+static void cut_file(void)
+{
+	need(ftruncate(deleted_file, 0) == 0, "truncate");
+}
+
+static void delete_during_sync(void)
+{
+	panic_when_hung();
+	deleted_file = made("/data/file");
+	need(fchown(deleted_file, USER, USER) == 0 && fallocate(deleted_file, 0, 0, LARGE) == 0,
+	     "allocate");
+	print_usage();
+	interleave(sync_quota, "qtree_write_dquot", cut_file);
+	need(close(deleted_file) == 0 && unlink("/data/file") == 0, "delete");
+	print_usage();
+	printf("ENDED\n");
+}
+
+static void delete_indexed_directory(void)
+{
+	char name[64];
+
+	need(mkdir("/data/large", 0755) == 0 && close(made("/data/file")) == 0, "mkdir");
+	for (int i = 0; i < INDEXED_NAMES; i++) {
+		snprintf(name, sizeof(name), "/data/large/%d", i);
+		need(link("/data/file", name) == 0, name);
+	}
+	drop_caches();
+	need(chown("/data/large", USER, USER) == 0, "chown");
+	print_usage();
+	for (int i = 0; i < INDEXED_NAMES; i++) {
+		snprintf(name, sizeof(name), "/data/large/%d", i);
+		need(unlink(name) == 0, name);
+	}
+	need(rmdir("/data/large") == 0, "rmdir");
+	print_usage();
+	printf("ENDED\n");
+}
+
 int main(int argc, char **argv)
 {
 	mkdir("/proc", 0755);
 	need(mount("proc", "/proc", "proc", 0, NULL) == 0, "mount proc");
 	need(mount("dev", "/dev", "devtmpfs", 0, NULL) == 0, "mount dev");
+	mkdir("/sys", 0755);
+	need(mount("sys", "/sys", "sysfs", 0, NULL) == 0, "mount sys");
 	load_modules();
 	loopback_up();
 	mkdir("/data", 0755);
@@ -396,6 +639,12 @@ int main(int argc, char **argv)
 		scratch();
 	} else if (argc > 1 && strcmp(argv[1], "handles") == 0) {
 		open_what_is_removed();
+	} else if (argc > 1 && strcmp(argv[1], "removal") == 0) {
+		remove_at_each_step();
+	} else if (argc > 1 && strcmp(argv[1], "sync") == 0) {
+		delete_during_sync();
+	} else if (argc > 1 && strcmp(argv[1], "index") == 0) {
+		delete_indexed_directory();
 	} else {
 		serve();
 		write_for_ever();

@@ -11,6 +11,8 @@ space stayed taken, also after a restart, because OCFS2 wanted blocks for a tree
 And right after a takeover, threads of nfsd that met a directory which was just being removed waited for each other for ever.
 
 And each temporary table of the database was written to the disks, and waited for, as it was deleted.
+
+And a site whose files were all deleted had a usage below zero, which `quota` showed as 17592186044416.0 MiB.
 """
 
 import os
@@ -35,8 +37,10 @@ from lone import headers  # noqa: E402
 CACHE = os.environ.get("CACHE", str(TOP / ".cache"))
 ENOUGH = 100
 FULL_KIB = 64
-ROUNDS, ROUNDS_STOCK = 150, 3000  # the stock module was seen to hang after 4, 87 and 91
+ROUNDS = 10000 if "SOAK" in os.environ else 150
+ROUNDS_STOCK = 3000  # the stock module was seen to hang after 4, 87 and 91
 with_stock_module = pytest.mark.skipif("SOAK" not in os.environ, reason="shows that these tests can see it: ./build.sh test soak")
+HUNG = "hung_task: blocked tasks"
 MODULES = ["virtio_pci", "virtio_blk", "crc32c_generic", "ocfs2", "nfsd", "nfsv4"]
 
 
@@ -70,21 +74,21 @@ def initrd(parts, path, stock):
     path.write_bytes(cpio.archive(tree, 1))
 
 
-def format_disk(parts, disk):
+def format_disk(parts, disk, features="nodiscontig-bg"):
     root = parts[0] / "root"
     with open(disk, "wb") as file:
         file.truncate(128 << 20)
     # Two slots, as on the data machines: with one, mkfs sets blocks for large trees aside.
     loader = [root / "lib64/ld-linux-x86-64.so.2", "--library-path", root / "lib/x86_64-linux-gnu"]
     subprocess.run([*loader, root / "sbin/mkfs.ocfs2", "-F", "-b", "4K", "-C", "4K", "-N", "2", "-J", "size=8M", "-M", "local",
-                    "-T", "mail", "--fs-features=nodiscontig-bg", disk], check=True, capture_output=True)  # fmt: skip
+                    "-T", "mail", f"--fs-features={features}", disk], check=True, capture_output=True)  # fmt: skip
 
 
-def boot(parts, archive, disk, mode):
+def boot(parts, archive, disk, mode, options=""):
     return subprocess.Popen(
         ["qemu-system-x86_64", "-machine", "q35,hpet=off", "-accel", "tcg", "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+rdrand", "-m", "256",
          "-nodefaults", "-no-reboot", "-display", "none", "-serial", "stdio", "-kernel", parts[1], "-initrd", archive,
-         "-append", f"console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check cryptomgr.notests -- {mode}",
+         "-append", f"console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check cryptomgr.notests {options} -- {mode}",
          "-drive", f"if=none,id=d,file={disk},format=raw,cache=unsafe", "-device", "virtio-blk-pci,drive=d"],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)  # fmt: skip
 
@@ -192,23 +196,54 @@ def test_a_temporary_file_is_not_written_when_it_is_deleted_but_with_the_stock_m
 
 
 def rounds(parts, tmp_path, stock, most):
-    """How often a directory was opened by its handle while it was removed, and whether that ended for ever."""
+    """How often a directory was opened by its handle while it was removed, and the console's end: a hang leaves its stacks there."""
     archive, disk = tmp_path / "initrd", tmp_path / "disk"
     initrd(parts, archive, stock)
     format_disk(parts, disk)
-    text = lines_until(boot(parts, archive, disk, "handles"), f"ROUND {most}\n", 180)
+    text = lines_until(boot(parts, archive, disk, "handles"), f"ROUND {most}\n", 180 + most)
     told = re.findall(r"ROUND (\d+)\n", text)
     assert told, text[-2000:]
-    return int(told[-1]), "hung_task: blocked tasks" in text
+    return int(told[-1]), text[text.rindex("ROUND"):]
 
 
 def test_who_opens_what_is_being_removed_does_not_wait_for_ever(parts, tmp_path):
-    done, hangs = rounds(parts, tmp_path, False, ROUNDS)
-    assert not hangs and done >= ROUNDS
+    done, end = rounds(parts, tmp_path, False, ROUNDS)
+    print(end)
+    assert HUNG not in end and done >= ROUNDS
 
 
 @with_stock_module
 def test_with_the_stock_module_the_two_are_seen_to_wait_for_each_other(parts, tmp_path):
-    done, hangs = rounds(parts, tmp_path, True, ROUNDS_STOCK)
+    done, end = rounds(parts, tmp_path, True, ROUNDS_STOCK)
     print(f"hangs after {done} rounds")
-    assert hangs
+    assert HUNG in end
+
+
+def story(parts, tmp_path, stock, mode):
+    """The console of a machine with quotas, in which a thread can be stopped anywhere in the kernel. pytest shows it on failure."""
+    archive, disk = tmp_path / "initrd", tmp_path / "disk"
+    initrd(parts, archive, stock)
+    format_disk(parts, disk, "nodiscontig-bg,usrquota")
+    text = lines_until(boot(parts, archive, disk, mode, "preempt=full"), "ENDED\n", 300)
+    print(text)
+    return text
+
+
+def test_a_directory_is_removed_at_each_step_of_opening_its_handle(parts, tmp_path):
+    """A check for a dying inode before ocfs2_iget() is not enough: the inode may begin to die after the check."""
+    assert "PATH /data/above/removed\nENDED\n" in story(parts, tmp_path, False, "removal")
+
+
+@with_stock_module
+def test_the_stock_module_is_seen_to_hang_at_one_of_these_steps(parts, tmp_path):
+    text = story(parts, tmp_path, True, "removal")
+    assert HUNG in text and "__wait_on_freeing_inode" in text and "ocfs2_nfs_sync_lock" in text
+
+
+@pytest.mark.parametrize("stock", [False, pytest.param(True, marks=with_stock_module)])
+@pytest.mark.parametrize("mode", ["sync", "index"])
+def test_a_user_whose_files_are_deleted_has_no_usage_but_with_the_stock_module(parts, tmp_path, mode, stock):
+    """sync: what was freed during a quota sync counted twice. index: chown left a large directory's index with the old owner."""
+    before, after = [(int(size), int(files)) for size, files in re.findall(r"USAGE (\S+) (\S+)\n", story(parts, tmp_path, stock, mode))]
+    assert before[0] > 0 and before[1] == 1
+    assert after[0] < 0 if stock else after == (0, 0)
