@@ -45,7 +45,6 @@
 #define PIPE_DIRECTORY "/run/rpc_pipefs"
 #define PORT	       2049
 #define BACKLOG	       64
-#define THREADS	       "8"
 #define BLOCK_BYTES    "1048576"
 #define VERSIONS       "-2 -3 +4 -4.0 +4.1 +4.2\n"
 #define READ_MS	       500   /* in order, to read what has come in: the rest is the next server's */
@@ -167,8 +166,11 @@ static int give_socket(struct in_addr address)
  */
 static int start_threads(struct in_addr address)
 {
+	char threads[16];
+
+	snprintf(threads, sizeof(threads), "%d\n", SERVING_THREADS);
 	for (int try = 1; try <= RECORDS_TRIES; try++) {
-		if (give_socket(address) < 0 || write_control("threads", THREADS "\n") < 0)
+		if (give_socket(address) < 0 || write_control("threads", threads) < 0)
 			return -1;
 		if (access(PIPE_DIRECTORY "/nfsd/cld", F_OK) == 0)
 			return 0;

@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define SERVING_THREADS 8 /* of each server */
+
 /* From now until the calling process ends. A failure is said. */
 void serving_begin(const char *address);
 /* Whether it is served here; *since_ms: from then on, by loop_now_ms(). It may be NULL. */
