@@ -6,6 +6,7 @@ import sys
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from network import Inside  # noqa: E402
 from supervised import wait_for  # noqa: E402
+from test_fill import site, tar  # noqa: E402, F401
 from test_https import change_cluster, names, needs_tls, secure_site  # noqa: E402
 from test_sandbox import pytestmark  # noqa: E402, F401
 from test_sites import said  # noqa: E402
@@ -44,3 +45,14 @@ def test_she_logs_in_by_either_name(tmp_path):
         for login in (HOST, SHORT):
             assert "menu.txt" in s.sftp("eve", "ls", login).stdout
             assert s.sftp("bob", "ls", login).returncode != 0
+
+
+def test_fill_takes_the_name_as_she_writes_it(site):  # noqa: F811
+    site.stop()
+    with open(site.where / "cluster.conf", "a", encoding="utf-8") as file:
+        file.write(SECTION)
+    (site.data / SHORT).mkdir(mode=0o750)
+    os.chown(site.data / SHORT, 1003, 33)
+    site.start()
+    code, output = site.fill(f"{TYPED}/shop", archive=tar(("menu.txt", "bread")))
+    assert code == 0 and (site.data / SHORT / "shop" / "menu.txt").read_text() == "bread", output
