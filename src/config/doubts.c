@@ -74,6 +74,17 @@ static void doubt_addresses(struct doubts *doubts)
 			      &cluster->address[i].address);
 }
 
+/* closed = "/a /b" is one path, and guards neither. */
+static void doubt_guards(struct doubts *doubts, const char *what, const struct words *patterns)
+{
+	for (size_t i = 0; i < patterns->count; i++)
+		if (strstr(patterns->word[i], " /") || strstr(patterns->word[i], " *"))
+			config_report_add(
+				doubts->warnings, what, 0,
+				"\"%s\" is one path. Leave out the quotes if it is a list",
+				patterns->word[i]);
+}
+
 static void doubt_shares(struct doubts *doubts)
 {
 	const struct cluster *cluster = doubts->cluster;
@@ -89,6 +100,8 @@ static void doubt_shares(struct doubts *doubts)
 				"then exclude each other only among nodes of the same server, "
 				"not across all PHP nodes");
 		snprintf(what, sizeof(what), "share %s", share->name);
+		doubt_guards(doubts, what, &share->closed);
+		doubt_guards(doubts, what, &share->no_php);
 		if (share->name[strlen(share->name) - 1] == '.')
 			config_report_add(doubts->warnings, what, 0,
 					  "the final dot is part of its directory and its SSH "

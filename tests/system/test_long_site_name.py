@@ -1,12 +1,13 @@
 """A customer's domain has more than 31 characters, and an umlaut. Her section is called as she writes it, and so is her site everywhere."""
 
 import os
+import subprocess
 import sys
 
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from network import Inside  # noqa: E402
-from supervised import wait_for  # noqa: E402
-from test_fill import site, tar  # noqa: E402, F401
+from supervised import BINARY, wait_for  # noqa: E402
+from test_fill import CLUSTER, site, tar  # noqa: E402, F401
 from test_https import change_cluster, names, needs_tls, secure_site  # noqa: E402
 from test_sandbox import pytestmark  # noqa: E402, F401
 from test_sites import said  # noqa: E402
@@ -56,3 +57,12 @@ def test_fill_takes_the_name_as_she_writes_it(site):  # noqa: F811
     site.start()
     code, output = site.fill(f"{TYPED}/shop", archive=tar(("menu.txt", "bread")))
     assert code == 0 and (site.data / SHORT / "shop" / "menu.txt").read_text() == "bread", output
+
+
+def test_check_warns_of_spellings_that_it_must_take_literally(tmp_path):
+    """Earlier releases took both, so neither may change its meaning."""
+    cluster = CLUSTER.format(key="none").replace("[share a.example]", "[share a.example.]")
+    (tmp_path / "cluster.conf").write_text(cluster + 'closed = "/a /b" "/my files"\n')
+    done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
+    output = done.stdout + done.stderr
+    assert done.returncode == 0 and '"/a /b" is one path' in output and "my files" not in output and "the final dot" in output, output
