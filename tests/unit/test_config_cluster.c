@@ -600,8 +600,8 @@ static const struct refused refused[] = {
 	    "once"),
 	ROW(ON_A "rewrite = yes\n",
 	    "c:23: rewrite: found \"yes\", expected none or front-controller"),
-	ROW(ON_A "no-php = uploads\n",
-	    "c:23: no-php: found \"uploads\", expected an absolute path without //, . and .."),
+	ROW(ON_A "no-php = a/uploads\n", "c:23: no-php: found \"a/uploads\", expected a path such "
+					 "as /private, or a name such as *.sql"),
 	ROW(ON_A "no-php = /a\\Eb\n",
 	    "c:23: no-php: found \"/a\\Eb\", expected no \" and no \\ in it"),
 	ROW(ON_A "redirect = /old\n", "c:23: redirect: found \"/old\", expected two words: the old "
