@@ -36,6 +36,8 @@ static bool is_always_closed(const char *glob, bool spares_well_known)
 	for (const char *at = glob; (at = strstr(at, "/.")) != NULL; at++) {
 		char name[sizeof("/.well-known")] = "";
 		const size_t length = 1 + strcspn(at + 1, "/*");
+		if (length == sizeof(name) - 1 && strncmp(at, "/.well-known", length) == 0)
+			continue;
 		if (spares_well_known || length >= sizeof(name))
 			return true;
 		memcpy(name, at, length);

@@ -23,7 +23,8 @@ from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 FILES = """index.php login.php dump.sql mysql debug.log readme.txt settings.txt dump_1.txt backup-2.zip v7.zip
 private/index.html private/a.txt private/a.php private2/a.txt docs/index.html docs/readme.txt docs/secret.txt
 inc/a.php inc/a.css inc/lib/b.php uploads/a.jpg uploads/a.php uploads/2026/b.php uploads/2026/dump.sql
-blog/index.php blog/debug.log blog/login.php blog/private/a.txt backup/a.txt vendor/x/composer.json vendors.txt""".split()
+blog/index.php blog/debug.log blog/login.php blog/private/a.txt backup/a.txt vendor/x/composer.json vendors.txt
+.well-known/a.php""".split()
 REQUESTS = [f"/{name}" for name in FILES] + "/ /private/ /docs/ /blog/ /missing /blog/missing /old /old/page /older /shop/a".split()
 
 FRONT = "RewriteCond %{REQUEST_FILENAME} !-f\nRewriteCond %{REQUEST_FILENAME} !-d\nRewriteRule . index.php [L]\n"
@@ -50,6 +51,7 @@ EXACT = {
     "open": "Order deny,allow\nDeny from all\nAllow from all\n" + files("RequireAll", "Require all granted"),
     "folders": {"private": DENY, "uploads": files("FilesMatch \\.php$"), "blog": "RewriteRule ^private/ - [F]", "backup": "Redirect 403 /",
                 "inc": "RedirectMatch 403 \\.php$", "vendor/x": "Order allow,deny"},
+    "well-known": {".well-known": files("Files *.php")},
     "no-php": {"uploads": "RemoveHandler .php", "inc": files("Files *.php", "SetHandler default-handler")},
     "password": {"private": "AuthType Basic\nAuthName x\nRequire valid-user"},
     "redirects": "Redirect 301 /old /new\nRewriteRule ^shop/(.*)$ https://shop.example/$1 [R=301,L]\nRedirectMatch ^/older/?$ /new",
