@@ -97,7 +97,7 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 	if (view->disk == DISK_WELL || site->size_before_low == 0)
 		site->size_before_low = size;
 	else
-		allowed = MIN(allowed, site->size_before_low + GROWTH_WHEN_LOW);
+		allowed = MIN(allowed, site->size_before_low + view->growth_when_low);
 	site->privileges = MAY_ALL;
 	if (size > allowed || view->disk == DISK_FULL)
 		site->privileges = size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER;

@@ -4,7 +4,7 @@
  *
  * 1. A database over its size loses the privileges that add data. At twice its size it also loses
  *    ALTER, which until then can shrink a table.
- * 2. While the disk is low, a database may grow by GROWTH_WHEN_LOW only. When it is full, none may.
+ * 2. While the disk is low, a database may grow by `growth_when_low` only. When it is full, none may.
  * 3. Temporary tables and undo records may take as much again as the size limit. Above that, and
  *    above the limits of memory and time, connections are killed.
  * 4. A site's running queries together have the scheduling weight of `cpus` threads.
@@ -20,9 +20,8 @@
 
 #include "src/config/database.h"
 
-#define MIB		(UINT64_C(1) << 20)
-#define GROWTH_WHEN_LOW MIB
-#define SESSIONS_MAX	4096 /* running events do not count for max-connections */
+#define MIB	     (UINT64_C(1) << 20)
+#define SESSIONS_MAX 4096 /* running events do not count for max-connections */
 
 /* Groups of privileges that a site can lose. */
 enum { MAY_GROW = 1, MAY_ALTER = 2, MAY_TEMPORARY = 4, MAY_ALL = 7 };
@@ -78,7 +77,7 @@ struct session {
 struct server_view {
 	uint64_t now_ms;
 	enum disk_state disk;
-	uint64_t free_bytes, undo_bytes, memory_bytes;
+	uint64_t growth_when_low, free_bytes, undo_bytes, memory_bytes;
 	uint64_t disk_growth, undo_growth, ibtmp_growth; /* bytes since the last view */
 	bool no_temporary_tables;			 /* kept by limits_judge(), as the next */
 	uint64_t flood_until_ms;

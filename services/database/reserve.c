@@ -16,6 +16,7 @@
 
 struct room {
 	char path[PATH_MAX];
+	bool exists;
 	uint64_t free, reserved;
 	uint64_t wanted; /* in the reserve; with less than as much again, the disk is low */
 };
@@ -33,7 +34,8 @@ static bool measure(const char *directory, struct room *room)
 	room->free = (uint64_t)disk.f_bavail * disk.f_frsize;
 	room->wanted = (uint64_t)disk.f_blocks * disk.f_frsize / 16;
 	room->wanted = MIN(MAX(room->wanted, RESERVE_LEAST), RESERVE_MOST) / MIB * MIB;
-	room->reserved = stat(room->path, &file) == 0 ? (uint64_t)file.st_size : 0;
+	room->exists = stat(room->path, &file) == 0;
+	room->reserved = room->exists ? (uint64_t)file.st_size : 0;
 	return true;
 }
 
@@ -58,18 +60,18 @@ static void spend(struct room *room, uint64_t bytes)
 }
 
 /* The server's user must be able to shorten it. */
-static void fill(const char *directory, struct room *room)
+static void fill(const char *directory, struct room *room, uint64_t bytes)
 {
 	static bool failed;
 	struct stat owner;
 	const int fd = open(room->path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	const bool filled = fd >= 0 && stat(directory, &owner) == 0 &&
 			    fchown(fd, owner.st_uid, owner.st_gid) == 0 &&
-			    fallocate(fd, 0, 0, (off_t)room->wanted) == 0;
+			    fallocate(fd, 0, 0, (off_t)bytes) == 0;
 
 	if (filled) {
-		room->free -= room->wanted - room->reserved;
-		room->reserved = room->wanted;
+		room->free -= bytes - room->reserved;
+		room->reserved = bytes;
 	} else if (!failed) {
 		log_warn("reserve space in %s", room->path);
 	}
@@ -86,12 +88,13 @@ void reserve_open_for_start(const char *directory)
 		spend(&room, MAX(room.reserved / 2, START_BYTES));
 }
 
-enum disk_state reserve_keep(const char *directory, enum disk_state before, uint64_t *free_bytes)
+void reserve_keep(const char *directory, struct server_view *view)
 {
+	const enum disk_state before = view->disk;
 	struct room room;
 
 	if (!measure(directory, &room))
-		return before;
+		return;
 	const uint64_t step = room.wanted / 4, for_starts = room.wanted / 2;
 	bool full = before == DISK_FULL;
 	if (room.free < step / 2) {
@@ -100,12 +103,16 @@ enum disk_state reserve_keep(const char *directory, enum disk_state before, uint
 		if (room.reserved > for_starts)
 			spend(&room, MIN(step, room.reserved - for_starts));
 	} else if (room.reserved < room.wanted && room.free + room.reserved >= 2 * room.wanted) {
-		fill(directory, &room);
+		fill(directory, &room, room.wanted);
+	} else if (!room.exists) { /* the disk was low before there was a reserve */
+		fill(directory, &room, room.free / 2);
 	}
-	*free_bytes = room.free;
+	view->free_bytes = room.free;
+	view->growth_when_low = step / 2;
 	/* The margin keeps a disk near the line from changing its state at each look. */
 	if (room.free + MIN(room.reserved, room.wanted) >=
 	    2 * room.wanted + (before == DISK_WELL ? 0 : step))
-		return DISK_WELL;
-	return full && room.free < room.wanted ? DISK_FULL : DISK_LOW;
+		view->disk = DISK_WELL;
+	else
+		view->disk = full && room.free < room.wanted ? DISK_FULL : DISK_LOW;
 }

@@ -11,8 +11,8 @@
 /* Before the server starts. Failures are logged: it may start all the same. */
 void reserve_open_for_start(const char *directory);
 
-/* While it runs: spends up to half of the reserve, or fills it again. `free_bytes`: what is free on
- * the disk afterwards. */
-enum disk_state reserve_keep(const char *directory, enum disk_state before, uint64_t *free_bytes);
+/* While it runs: spends up to half of the reserve, or fills it again. Sets what the view says about
+ * the disk. */
+void reserve_keep(const char *directory, struct server_view *view);
 
 #endif

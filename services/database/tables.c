@@ -1,7 +1,6 @@
 #include "services/database/tables.h"
 
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -22,20 +21,20 @@
 #define LINE_BYTES   1280
 #define ROOM_TIMES   6 /* InnoDB's copy is about 3 times larger, and must leave room for others */
 
-#define QUOTED(column) "'`', REPLACE(" column ", '`', '``'), '`'"
-
-/* Each line: the engine, the size, the database and the quoted name in hexadecimal, which is safe in
- * a statement, and the name for people. A database's MERGE tables come first. */
+/* Each line: the engine, the database and the table in hexadecimal, which is safe in a statement,
+ * and both for people. A database's MERGE tables come first. This opens no table. */
 #define LIST                                                                                      \
-	"SET NAMES utf8mb4;\nSELECT ENGINE, COALESCE(DATA_LENGTH + INDEX_LENGTH, 0), "            \
-	"HEX(TABLE_SCHEMA), HEX(CONCAT(" QUOTED("TABLE_SCHEMA") ", '.', " QUOTED(                 \
-		"TABLE_NAME") ")), "                                                              \
-			      "CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM "                       \
-			      "information_schema.TABLES WHERE ENGINE <> "                        \
-			      "'InnoDB' AND TABLE_SCHEMA NOT IN ('mysql', 'information_schema', " \
-			      "'performance_schema', "                                            \
-			      "'sys') ORDER BY TABLE_SCHEMA, ENGINE <> 'MRG_MyISAM';\nSELECT "    \
-			      "'';\n"
+	"SET NAMES utf8mb4;\nSELECT ENGINE, HEX(TABLE_SCHEMA), HEX(TABLE_NAME), "                 \
+	"CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE <> "   \
+	"'InnoDB' AND TABLE_SCHEMA NOT IN ('mysql', 'information_schema', 'performance_schema', " \
+	"'sys') ORDER BY TABLE_SCHEMA, ENGINE <> 'MRG_MyISAM';\nSELECT '';\n"
+
+/* Strict: no value is changed to make it fit. */
+#define CONVERT                                                                       \
+	"SET lock_wait_timeout = 5, "                                                 \
+	"sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES';\n" \
+	"EXECUTE IMMEDIATE CONCAT('ALTER TABLE `', REPLACE(@db, '`', '``'), '`.`', "  \
+	"REPLACE(@name, '`', '``'), '` ENGINE = InnoDB ROW_FORMAT = DEFAULT');\nSELECT '';\n"
 
 /* One line of the answer. False: the client has said why not. */
 static bool ask(struct client *client, char *line, size_t bytes)
@@ -92,46 +91,51 @@ static bool load_zones(struct client *client, const char *directory)
 	return false;
 }
 
-/* A connection of its own, for an error ends it. Strict: no value is changed to make it fit. */
-static bool convert(const char *socket, const char *name_in_hex)
+/* NULL, or why not. On a connection of its own, for an error ends it. */
+static const char *convert(const char *socket, const char *directory, const char *database,
+			   const char *table)
 {
+	const char *obstacle = "see the log";
 	struct client client;
-	char line[8];
+	char bytes[32];
 
 	if (client_open(&client, socket) < 0)
-		return false;
+		return obstacle;
 	fprintf(client.to,
-		"SET NAMES utf8mb4, lock_wait_timeout = 5, "
-		"sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES';\n"
-		"EXECUTE IMMEDIATE CONCAT('ALTER TABLE ', _utf8mb4 X'%s', "
-		"' ENGINE = InnoDB ROW_FORMAT = DEFAULT');\nSELECT '';\n",
-		name_in_hex);
-	const bool converted = ask(&client, line, sizeof(line));
+		"SET NAMES utf8mb4, @db = _utf8mb4 X'%s', @name = _utf8mb4 X'%s';\n"
+		"SELECT COALESCE(SUM(DATA_LENGTH + INDEX_LENGTH), 0) FROM "
+		"information_schema.TABLES "
+		"WHERE TABLE_SCHEMA = _utf8mb3 X'%s' AND TABLE_NAME = _utf8mb3 X'%s';\n",
+		database, table, database, table);
+	if (ask(&client, bytes, sizeof(bytes))) {
+		if (!has_room(directory, strtoull(bytes, NULL, 10)))
+			obstacle = "no room for the copy";
+		else if (fputs(CONVERT, client.to) >= 0 && ask(&client, bytes, sizeof(bytes)))
+			obstacle = NULL;
+	}
 	client_close(&client);
-	return converted;
+	return obstacle;
 }
 
 /* Prints the tables that stay as they are to `left`. */
 static bool convert_all(struct client *client, const char *socket, const char *directory,
 			FILE *left)
 {
-	char line[LINE_BYTES], engine[32], database[400], name[LINE_BYTES], merged[400] = "";
-	uint64_t bytes;
+	char line[LINE_BYTES], engine[32], database[400], table[400], merged[400] = "";
 	int shown = 0;
 	bool answered;
 
 	fputs(LIST, client->to);
 	while ((answered = ask(client, line, sizeof(line))) && *line) {
-		if (sscanf(line, "%31s %" SCNu64 " %399[0-9A-F] %1279[0-9A-F] %n", engine, &bytes,
-			   database, name, &shown) != 4)
+		if (sscanf(line, "%31s %399[0-9A-F] %399[0-9A-F] %n", engine, database, table,
+			   &shown) != 3)
 			continue;
 		if (strcmp(engine, "MRG_MyISAM") == 0)
 			memcpy(merged, database, sizeof(merged));
 		worker_status("converting %s to InnoDB", line + shown);
-		const char *obstacle = strcmp(merged, database) == 0 ? "a MERGE table needs MyISAM"
-				       : !has_room(directory, bytes) ? "no room for the copy"
-				       : !convert(socket, name)	     ? "see the log"
-								     : NULL;
+		const char *obstacle = strcmp(merged, database) == 0
+					       ? "a MERGE table needs MyISAM"
+					       : convert(socket, directory, database, table);
 		if (!obstacle) {
 			log_info("%s: converted from %s to InnoDB", line + shown, engine);
 			continue;

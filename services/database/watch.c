@@ -168,7 +168,7 @@ static int look(struct watcher *w)
 	char line[8];
 
 	view->now_ms = usage_now_ms();
-	view->disk = reserve_keep(w->directory, view->disk, &view->free_bytes);
+	reserve_keep(w->directory, view);
 	int answered = read_accounts(w);
 	if (answered > 0)
 		answered = survey_sessions(&w->client, w->signals, view);
