@@ -46,7 +46,7 @@ def all_go_on(writers):
 def survives(cluster, measured):
     wait_for("the first word", lambda: cluster.get("/words.php?add=first")[0] == 200)
     wait_for("the other site", lambda: cluster.get("/words.php?add=other", "b.example")[0] == 200)
-    status, said = cluster.get("/words.php?of=b.example")
+    status, said = cluster.get("/words.php?of=b_example")
     assert status == 500 and "Access denied" in said
     writers = [Writer(cluster, f"w{number}") for number in range(WRITERS)]
     for writer in writers:

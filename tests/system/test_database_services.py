@@ -1,0 +1,63 @@
+"""The shipped services of the databases, each in its sandbox, with the real server and real PHP workers."""
+
+import os
+import pathlib
+import re
+
+from supervised import TOP, wait_for
+from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, needs_web, pytestmark, shipped, without  # noqa: F401
+
+PLACE = "/mnt/place"
+# The services of a data node run on the php node here, and it has no leases.
+ELSEWHERE = ("when", "standby", "wants", "devices", "limit-nofile")
+
+
+def service(name, config):
+    text = pathlib.Path(TOP, "services/database", f"{name}@.service").read_text(encoding="utf-8")
+    text = without(text, *ELSEWHERE).replace("/data/.database", PLACE).replace("/data", "/srv").replace("/dev/dlm_database", "none")
+    return text.replace("database-place module@tcp_diag", "place").replace("paths-read = /etc ", f"paths-read = /etc {config} ")
+
+
+def cluster():
+    site = Site({"php-cgi@": shipped("php-cgi@"), "network": NOTHING,
+                 "place": f"kind = oneshot\nstart = /usr/bin/install -d -o 804 -g 804 -m 700 {PLACE}\nuser = root\ncapabilities = all\n"},
+                "log php-cgi@a.example", {"srv/a.example/name.php": "<?php echo 'name: ', getenv('DB_NAME'), ' ', $_SERVER['DB_USER'];"})
+    config = pathlib.Path(site.config)
+    text = (config / "cluster.conf").read_text().replace("port = 9000\n", "port = 9000\ndatabase = yes\ndatabase-size = 1M\n")
+    site.write("cluster.conf", "database = db\n" + text + "[address db]\naddress = 127.0.1.3/8\nrole = data\nprefer = data1\n")
+    with open(config / "node.conf", "a", encoding="ascii") as file:
+        file.write(f"database-key = {'B' * 42}A=\n")
+    for name in ("mariadb", "database-tend", "database-limits", "database-tables"):
+        site.write(f"services/{name}@.service", service(name, config))
+    settings = pathlib.Path(TOP, "services/database/mariadb.cnf.in").read_text(encoding="utf-8")
+    site.write("services/database/mariadb.cnf.in", settings.replace("/data/.database", PLACE))
+    with open(config / "profiles/test.profile", "a", encoding="ascii") as file:
+        file.write("on-request = database-tend@db database-limits@db database-tables@db\n")
+    return site
+
+
+@needs_web
+def test_a_new_site_gets_its_database_and_is_held_to_its_limits():
+    with cluster() as s:
+        def name():
+            return s.in_network("/usr/bin/python3", "-c", FASTCGI_CLIENT, "127.0.0.1", "127.0.0.2", "/srv/a.example/name.php", "30").stdout
+
+        def ask(statement):
+            done = s.in_network("mariadb", "--no-defaults", "--socket=/run/mariadb.sock", "-N", "-e", statement)
+            return done.stdout + done.stderr
+
+        # Its pages do not wait for a server, which may be of the earlier release.
+        wait_for("the name of the site", lambda: "name: a.example a.example" in name())
+        assert s.ctl("start", "database-tend@db").returncode == 0
+        wait_for("the portable name", lambda: "name: a_example a_example" in name())
+
+        assert s.ctl("start", "database-limits@db").returncode == 0
+        wait_for("its limits", lambda: "MAX_USER_CONNECTIONS" in ask("SHOW GRANTS FOR a_example"))
+        assert os.stat(f"/proc/{s.main_pid()}/root{PLACE}/reserve").st_uid == 804
+        ask("CREATE TABLE a_example.t (n INT) PARTITION BY HASH (n) PARTITIONS 20")
+        wait_for("the reason", lambda: "a.example is over database-size (1M)" in s.ctl("why").stdout)
+
+        assert s.ctl("start", "database-tables@db").returncode == 0
+        wait_for("time zones", lambda: "loaded the time zones" in s.ctl("log", "database-tables@db").stdout)
+        for verb in ("limits@db", "tables@db", "name@a.example"):
+            assert not re.search("refused|denied|not permitted", s.ctl("log", f"database-{verb}").stdout)
