@@ -8,6 +8,8 @@
 
 #define CREATED_BYTES_MAX (1 << 20)
 
+#define PLAIN_NAME "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
 #define OBJECTS "table view trigger procedure function event sequence index"
 /* A name after one of these words is a table or another object, not a column. */
 #define BEFORE_OBJECT OBJECTS " from join into update exists references call tables"
@@ -32,9 +34,11 @@ static struct sql_token find(struct sql_reader *sql, struct sql_token token, con
 /* The first token after `token` that is none of these words. */
 static struct sql_token after(struct sql_reader *sql, struct sql_token token, const char *words)
 {
-	do
+	while (token.kind != SQL_END) {
 		token = sql_next(sql, token);
-	while (sql_is(sql, token, words));
+		if (!sql_is(sql, token, words))
+			break;
+	}
 	return token;
 }
 
@@ -62,6 +66,14 @@ static bool is_database_name(struct sql_reader *sql, struct sql_token token)
 {
 	return token.kind != SQL_END &&
 	       !sql_is(sql, token, "default character charset collate comment");
+}
+
+static bool is_left_out(struct sql_reader *sql)
+{
+	return sql_is(sql, sql->first, "use") ||
+	       (sql_is(sql, sql->first, "set") &&
+		sql_is(sql, after(sql, sql->first, "@ . global session"),
+		       "gtid_purged sql_log_bin mysqldump_temp_log_bin"));
 }
 
 static bool is_created(const struct dump_filter *filter, const char *name)
@@ -187,6 +199,13 @@ static bool note_statement(struct dump_filter *filter, struct sql_reader *sql)
 	note_frame(filter, sql);
 	if (sql_is(sql, sql->first, "create"))
 		note_created(filter, sql);
+	/* Under another delimiter, `USE a; DROP ...` is one statement, which would be lost whole. */
+	if ((is_left_out(sql) || database_clause(sql).kind != SQL_END) &&
+	    after(sql, find(sql, sql->first, ";"), ";").kind != SQL_END) {
+		log_warnx("line %lu: found \";\", expected the delimiter that DELIMITER has set",
+			  sql->line);
+		return false;
+	}
 	return note_database(filter, sql);
 }
 
@@ -195,7 +214,8 @@ static int read_statement(struct sql_reader *sql)
 {
 	static const char mode[] = "NO_BACKSLASH_ESCAPES";
 
-	if (sql_is(sql, sql->first, "set") && find(sql, sql->first, "sql_mode").kind != SQL_END)
+	if (sql->text && sql_is(sql, sql->first, "set") &&
+	    find(sql, sql->first, "sql_mode").kind != SQL_END)
 		sql->raw_strings = memmem(sql->text + sql->first.at, sql->length - sql->first.at,
 					  mode, strlen(mode)) != NULL;
 	return sql_read(sql);
@@ -322,6 +342,8 @@ static void adapt_database(struct output *out, struct sql_token token)
 
 	sql_name(sql, after(sql, find(sql, token, "set charset"), "="), charset);
 	sql_name(sql, after(sql, find(sql, token, "collate"), "="), collation);
+	charset[strspn(charset, PLAIN_NAME)] = '\0';
+	collation[strspn(collation, PLAIN_NAME)] = '\0';
 	const char *ours = collation_of(collation);
 	if (*charset || *collation)
 		snprintf(text, sizeof(text), "ALTER DATABASE%s%s%s%s%s",
@@ -329,14 +351,6 @@ static void adapt_database(struct output *out, struct sql_token token)
 			 ours ? ours : collation, sql->delimiter);
 	replace(out, 0, sql->first.at, "");
 	replace(out, sql->first.at, sql->length, text);
-}
-
-static bool is_left_out(struct sql_reader *sql)
-{
-	return sql_is(sql, sql->first, "use") ||
-	       (sql_is(sql, sql->first, "set") &&
-		sql_is(sql, after(sql, sql->first, "@ . global session"),
-		       "gtid_purged sql_log_bin mysqldump_temp_log_bin"));
 }
 
 static void adapt_statement(const struct dump_filter *filter, struct sql_reader *sql, FILE *to)

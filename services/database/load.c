@@ -27,6 +27,7 @@
 #define ASK_SERVER                                                                         \
 	"SELECT CONCAT_WS(' ', @@max_allowed_packet, (SELECT DEFAULT_COLLATION_NAME FROM " \
 	"information_schema.SCHEMATA WHERE SCHEMA_NAME = BINARY '%s'), @@datadir);\n"
+#define ASK_OVER_LIMIT "SELECT COUNT(*) FROM mysql.db WHERE User = '%s' AND Create_priv = 'N';\n"
 
 /* The head of a copy. A dump alone would leave what the failed load has added. */
 #define EMPTY_DATABASE                                                                           \
@@ -45,6 +46,7 @@ struct load {
 	const struct load_request *request;
 	struct dump_filter filter;
 	int input;
+	bool over_limit; /* the site's user may drop tables, but not create any */
 	char collation[65], copies[PATH_MAX / 2];
 	char copy[PATH_MAX]; /* "": there is none */
 };
@@ -54,13 +56,17 @@ static volatile sig_atomic_t running_client;
 static int ask_server(struct load *load)
 {
 	struct client client;
-	char line[1024];
+	char line[1024], count[8] = "";
 	int at = 0;
 
 	if (client_open(&client, load->request->socket) < 0)
 		return -1;
 	fprintf(client.to, ASK_SERVER, load->request->database);
-	const int answered = client_answer(&client, line, sizeof(line), -1, -1);
+	fprintf(client.to, ASK_OVER_LIMIT, load->request->database);
+	int answered = client_answer(&client, line, sizeof(line), -1, -1);
+	if (answered > 0)
+		answered = client_answer(&client, count, sizeof(count), -1, -1);
+	load->over_limit = strcmp(count, "0") != 0;
 	client_close(&client);
 	if (answered <= 0)
 		return -1;
@@ -101,6 +107,18 @@ static int read_input(struct load *load, FILE *to)
 			      : dump_filter_check(&load->filter, from);
 	fclose(from);
 	return client_ended_well(unpacker) ? result : -1;
+}
+
+static int check(struct load *load)
+{
+	if (read_input(load, NULL) < 0)
+		return -1;
+	if (!load->over_limit || !load->filter.created)
+		return 0;
+	log_warnx("%s is over its database's size limit, and cannot create the tables that a dump "
+		  "drops: raise the limit first",
+		  load->request->site);
+	return -1;
 }
 
 static void remove_old_copies(const char *copies, time_t now)
@@ -268,7 +286,7 @@ int load_database(const struct load_request *request)
 	signal(SIGPIPE, SIG_IGN);
 	if (ask_server(&load) == 0)
 		load.input = load_input_open(request->file, load.copies);
-	if (load.input >= 0 && read_input(&load, NULL) == 0 &&
+	if (load.input >= 0 && check(&load) == 0 &&
 	    (request->without_copy || save_copy(&load) == 0))
 		result = run(&load);
 	else

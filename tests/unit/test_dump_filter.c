@@ -97,8 +97,7 @@ static void only_statements_are_left_out(void **state)
 	static const char *const kept[] = {
 		"INSERT INTO t VALUES ('a;\nuse b;\n', \"\\\";\nsystem c;\", 'd'';\nUSE e');\n",
 		"/* a;\nUSE b; */ SELECT 1; # it's\n-- it's\nSELECT 1--1, \\N\\G\n",
-		"DELIMITER $$\nCREATE PROCEDURE p() BEGIN DO 1; SELECT a FROM t\nUSE INDEX (k); "
-		"END$$\n",
+		"DELIMITER $$\nCREATE PROCEDURE p() BEGIN DO 1; DO t\nUSE INDEX (k); END$$\n",
 		"SET sql_mode = 'NO_BACKSLASH_ESCAPES';\nSELECT 'a\\', ';\nUSE b;';\n",
 		"CREATE TABLE t (definer TEXT COMMENT 'DEFINER=x utf8mb4_0900_bin');",
 	};
@@ -137,6 +136,7 @@ static void what_is_incomplete_or_no_sql_is_refused(void **state)
 		"DO 1; \\! true\n",
 		"DO 1; SYSTEM true;\n",
 		"USE mysql;\n",
+		"DELIMITER //\nUSE a; DO 1//\n",
 	};
 
 	(void)state;
