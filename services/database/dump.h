@@ -15,17 +15,4 @@ int dump_print(const char *database, const char *socket, int fd);
  * grown for five minutes, as when the site holds a table lock. -1 with a message printed. */
 int dump_write(const char *database, const char *socket, const char *preamble, int fd);
 
-/* For tend.c, until it calls nightly.h. */
-#include "services/database/dump_folder.h"
-#include "services/database/name.h"
-#define dump_is_due dump_folder_is_due
-static inline int dump_make(const char *data, const char *site, const char *socket, time_t now)
-{
-	char name[DATABASE_NAME_BYTES];
-
-	return name_of_database(socket, site, name) < 0
-		       ? -1
-		       : dump_folder_add(data, site, name, socket, now);
-}
-
 #endif

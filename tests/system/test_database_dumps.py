@@ -1,0 +1,254 @@
+"""Dumps and loads with Debian's MariaDB: no site keeps another from its dump, and a load says what it has done."""
+
+import contextlib
+import gzip
+import os
+import re
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from supervised import BINARY, wait_for
+from test_database import SITES, SOCKET, Databases
+
+A, B = SITES
+NAMES = {A: "a_example", B: "b_example"}
+ROOT = ("mariadb", "--no-defaults", f"--socket={SOCKET}", "--default-character-set=utf8mb4")
+
+
+@pytest.fixture(scope="module", name="server")
+def one_server(tmp_path_factory):
+    made = Databases(tmp_path_factory.mktemp("dumps"))
+    made.serve()
+    try:
+        made.tend("--portable-names")
+        stop_last(made)
+        yield made
+    finally:
+        made.stop()
+
+
+def stop_last(server):
+    process = server.processes.pop()
+    process.terminate()
+    process.wait()
+
+
+def as_root(server, sql):
+    done = server.run(*ROOT, "-N", input=sql)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def inside(server):
+    return ["nsenter", "-t", str(server.processes[0].pid), "-m"]
+
+
+@pytest.fixture(name="empty")
+def empty_databases(server):
+    for site in SITES:
+        as_root(server, f"DROP DATABASE {NAMES[site]}; CREATE DATABASE {NAMES[site]}")
+        folder = server.shares / site / ".database"
+        subprocess.run(["rm", "-rf", folder], check=True)
+        folder.mkdir()
+        (folder / "name").write_text(NAMES[site])
+    return server
+
+
+def load(server, sql, *words):
+    done = subprocess.run([*inside(server), BINARY, "database", "load", A, *words], env=server.environment, capture_output=True,
+                          input=sql.encode() if isinstance(sql, str) else sql, timeout=120, check=False)
+    return done.returncode, done.stdout.decode(), done.stderr.decode()
+
+
+def content(server, database=NAMES[A]):
+    """All of a database, without its name and its owner."""
+    dump = server.run("mariadb-dump", *ROOT[1:], "--skip-comments", "--routines", "--events", database)
+    assert dump.returncode == 0, dump.stderr
+    return re.sub(r"DEFINER=\S+?`@`\S+?`", "", dump.stdout).replace(f"`{database}`", "DATABASE")
+
+
+@contextlib.contextmanager
+def night(server, tmp_path):
+    """The dumps of one night. Yields functions for the log and the last alarm."""
+    name = f"night-{tmp_path.name}"
+    alarms = [""]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+        notify.bind(f"\0{name}-{os.getpid()}")
+        notify.setblocking(False)
+
+        def alarm():
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    alarms.extend(re.findall("ALARM=(.*)", notify.recv(8192).decode()))
+            return alarms[-1]
+        server.start(name, *inside(server), "env", f"NOTIFY_SOCKET=@{name}-{os.getpid()}", BINARY, "worker", "database", "tend", SOCKET,
+                     str(server.shares), *SITES)
+        try:
+            yield lambda: alarm() is not None and server.log(name), alarm
+        finally:
+            stop_last(server)
+
+
+def dumps_of(server, site):
+    return sorted((server.shares / site / ".database").glob("2*.sql.gz"))
+
+
+HANDWRITTEN = {
+    "lines in a string": "CREATE TABLE t (a TEXT);\nINSERT INTO t VALUES ('one;\nuse this;\ncreate database notes;\nend');\nSELECT a FROM t",
+    "use index": "CREATE TABLE t (a INT, KEY k (a));\nDELIMITER //\nCREATE PROCEDURE p() BEGIN SELECT a FROM t\nUSE INDEX (k);\nEND//\n"
+                 "DELIMITER ;\nSELECT 1 AS one\\G\n",
+    "insert ends a procedure": "CREATE TABLE t (a INT);\nDELIMITER $$\nCREATE DEFINER=`root`@`localhost` PROCEDURE p()\n"
+                               "INSERT INTO t VALUES (1)$$\nCREATE DEFINER=`root`@`localhost` PROCEDURE q() SELECT 1$$\n",
+    "alter database": "CREATE TABLE t (a TEXT);\nALTER DATABASE `old` CHARACTER SET latin1 COLLATE latin1_bin ;\nCREATE TABLE u (a TEXT);\n",
+    "old name in a view": "CREATE TABLE t (a INT);\nCREATE VIEW v AS SELECT `old`.`t`.`a` AS `a` FROM `old`.`t`;\n",
+    "table named as the database": "USE old\nCREATE TABLE old (a INT);\nINSERT INTO old.old VALUES (1);\nSELECT old.a FROM old.old;\n",
+    "windows": "\ufeffCREATE TABLE t (a TEXT);\r\nDELIMITER ;;\r\nINSERT INTO t VALUES ('grün\r\n');;\r\n",
+}
+
+
+@pytest.mark.parametrize("case", HANDWRITTEN)
+def test_a_load_gives_what_the_plain_client_gives(empty, case):
+    """Lines that began with "use " were cut out of strings and procedures, and the old database's name stopped a load half way."""
+    as_root(empty, "DROP DATABASE IF EXISTS old; CREATE DATABASE old")
+    plain = empty.run(*ROOT, "old", input=HANDWRITTEN[case])
+    assert plain.returncode == 0, plain.stderr
+    expected = content(empty, "old")
+    as_root(empty, "DROP DATABASE old")
+    assert load(empty, HANDWRITTEN[case]) == (0, plain.stdout, "")
+    assert content(empty).replace("`old`", "DATABASE") == expected
+
+
+def test_a_wide_table_of_an_older_server_is_loaded(empty):
+    columns = ", ".join(f"c{i} TEXT" for i in range(15))
+    assert load(empty, f"CREATE TABLE wide ({columns}) ROW_FORMAT=COMPACT;") == (0, "", "")
+
+
+def test_an_empty_or_cut_dump_changes_nothing(empty):
+    """They were loaded as far as they went, with exit code 0."""
+    empty.ask(A, "CREATE TABLE t (a TEXT); INSERT INTO t VALUES ('first'), ('second')")
+    dump, without_comments = empty.run(BINARY, "database", "dump", A).stdout, content(empty)
+    empty.ask(A, "INSERT INTO t VALUES ('third')")
+    before = content(empty)
+    for broken in ("", dump[:dump.index("INSERT")], dump[:dump.index("second")], without_comments[:without_comments.index("INSERT")],
+                   gzip.compress(dump.encode())[:-20], dump.encode("utf-16"), f"DROP TABLE t; DO '{'x' * 70_000_000}';"):
+        code, _, said = load(empty, broken)
+        assert code == 1 and "is as it was" in said, said
+    assert content(empty) == before
+
+
+def test_a_failed_load_says_how_far_it_got_and_how_to_go_back(empty):
+    empty.ask(A, "CREATE TABLE t (a INT PRIMARY KEY); CREATE TABLE child (a INT REFERENCES t (a)); INSERT INTO t VALUES (1);"
+                 "INSERT INTO child VALUES (1); CREATE VIEW v AS SELECT a FROM t; CREATE PROCEDURE p() SELECT 1")
+    before = content(empty)
+    code, _, said = load(empty, "DROP TABLE child; ALTER DATABASE CHARACTER SET latin1;\nCREATE TABLE `n``ew` (a INT); CREATE SEQUENCE s;\n"
+                                "CREATE FUNCTION f() RETURNS INT RETURN 1;\nNONSENSE;\nDROP TABLE t;\n")
+    assert code == 1 and "the statements before line 4 have run" in said and empty.ask(A, "SELECT a FROM t") == "1"
+    copy = re.search(f"supervisor database load {A} (.*)", said)[1]
+    assert load(empty, "", copy) == (0, "", "")
+    assert content(empty) == before and empty.ask(A, "SELECT @@character_set_database") == "utf8mb4"
+    assert os.listdir(os.path.dirname(copy)) == [os.path.basename(copy)]
+
+
+def test_a_dump_runs_no_command_of_the_client(empty, tmp_path):
+    made, script = tmp_path / "made", tmp_path / "script"
+    script.write_text("CREATE TABLE sourced (a INT);\n")
+    # The last one is a string for the filter, and a command for the client.
+    hidden = f"SET sql_mode = CONCAT('NO_BACKSLASH', '_ESCAPES');\nSELECT '\\';\n\\! touch {made}\n-- ';\n"
+    for sql in (f"\\! touch {made}\n", f"system touch {made}\n", f"DO 1; tee {made};\nSELECT 1;\n", f"/*! \\T {made}\n*/ SELECT 1;",
+                f"source {script}\n", f"\\. {script}\n", hidden):
+        assert load(empty, sql)[0] == 1, sql
+    assert not made.exists() and empty.ask(A, "SHOW TABLES") == ""
+
+
+def test_a_link_of_a_site_does_not_load_the_dump_of_another(empty):
+    """The operator restores last night's dump, which the site has replaced."""
+    theirs, folder = empty.shares / B / "theirs.sql", empty.shares / A
+    theirs.write_text("CREATE TABLE secret (a INT);\n")
+    (folder / "link.sql").symlink_to(theirs)
+    (folder / "folder").symlink_to(theirs.parent)
+    os.mkfifo(folder / "fifo.sql")
+    for name in ("link.sql", "folder/theirs.sql", "fifo.sql"):
+        code, _, said = load(empty, "", str(folder / name))
+        assert code == 1 and "is as it was" in said and empty.ask(A, "SHOW TABLES") == ""
+    assert load(empty, "", str(theirs))[0] == 0 and load(empty, "DO 1", "/dev/stdin")[0] == 0
+
+
+@contextlib.contextmanager
+def connection(server, sql):
+    """A client that has run `sql`, and stays."""
+    with subprocess.Popen([*inside(server), *ROOT, "-N", "--unbuffered", NAMES[A]], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True) as client:
+        client.stdin.write(f"{sql}; SELECT 'done';\n")
+        client.stdin.flush()
+        assert client.stdout.readline() == "done\n"
+        yield
+
+
+def test_a_table_lock_delays_only_the_dump_of_its_site(empty, tmp_path):
+    with contextlib.ExitStack() as lock:
+        lock.enter_context(connection(empty, "CREATE TABLE t (a INT); LOCK TABLES t WRITE"))
+        with night(empty, tmp_path) as (log, _):
+            wait_for("the other site's dump", lambda: f"{B}: dumped" in log())
+            assert not dumps_of(empty, A)
+            lock.close()
+            wait_for("its own", lambda: f"{A}: dumped" in log())
+
+
+def test_a_large_row_and_a_broken_view_are_no_obstacle(empty, tmp_path):
+    """There was no dump, for ever. Nor is a link or a FIFO in the place of the files an obstacle."""
+    empty.ask(A, "CREATE TABLE t (a LONGBLOB); INSERT INTO t VALUES (REPEAT(X'ff7878787878785c270d0a00', 3000000));"
+                 "CREATE TABLE gone (a INT); CREATE VIEW `bröken view` AS SELECT a FROM gone; DROP TABLE gone;"
+                 "CREATE VIEW sound AS SELECT LENGTH(a), MD5(a) FROM t")
+    before = empty.ask(A, "SELECT * FROM sound")
+    victim, folder = tmp_path / "victim", empty.shares / A / ".database"
+    victim.write_text("untouched")
+    (folder / "new.sql.gz").symlink_to(victim)
+    os.mkfifo(folder / as_root(empty, "SELECT CONCAT(DATE(UTC_TIMESTAMP() - INTERVAL 3 HOUR), '.sql.gz')").strip())
+    shutil.rmtree(empty.shares / B / ".database")
+    os.mkfifo(empty.shares / B / ".database")
+    with night(empty, tmp_path) as (log, _):
+        wait_for("both dumps", lambda: all(f"{site}: dumped" in log() for site in SITES))
+        assert "ken view is broken" in log()
+    assert victim.read_text() == "untouched" and before.startswith("36000000")
+    empty.ask(A, "DROP TABLE t; DROP VIEW sound")
+    assert load(empty, "", str(dumps_of(empty, A)[0]))[0] == 0 and empty.ask(A, "SELECT * FROM sound") == before
+
+
+def test_a_site_without_room_keeps_its_dumps_and_gets_an_alarm(empty, tmp_path):
+    empty.ask(A, "CREATE TABLE t SELECT MD5(seq) FROM seq_1_to_20000")
+    folder = empty.shares / A / ".database"
+    assert empty.run("sh", "-c", f"mount -t tmpfs -o size=64k none {folder} && echo old >{folder}/2020-01-01.sql.gz").returncode == 0
+    try:
+        with night(empty, tmp_path) as (log, alarm):
+            wait_for("an alarm", lambda: f"no nightly dump of {A}" in alarm() and f"{B}: dumped" in log())
+            assert "No space left" in alarm() and B not in alarm()
+            assert empty.run("sh", "-c", f"ls {folder}/2*").stdout == f"{folder}/2020-01-01.sql.gz\n"
+            empty.run("mount", "-o", "remount,size=8m", str(folder))
+            wait_for("its end", lambda: alarm() == "")
+    finally:
+        empty.run("umount", str(folder))
+
+
+def test_a_site_at_its_connection_limit_is_dumped(empty):
+    as_root(empty, f"ALTER USER '{NAMES[A]}' WITH MAX_USER_CONNECTIONS -1")
+    try:
+        assert empty.run(BINARY, "database", "dump", A).returncode == 0
+        code, _, said = load(empty, "CREATE TABLE t (a INT)")
+        assert code == 1 and "max_user_connections" in said and "is as it was" in said
+    finally:
+        as_root(empty, f"ALTER USER '{NAMES[A]}' WITH MAX_USER_CONNECTIONS 0")
+
+
+def test_a_site_over_its_size_limit_keeps_the_table_that_it_could_not_create_again(empty):
+    empty.ask(A, "CREATE TABLE t (a INT)")
+    scope = NAMES[A].replace("_", "\\_")
+    as_root(empty, f"REVOKE CREATE ON `{scope}`.* FROM {NAMES[A]}")
+    try:
+        code, _, said = load(empty, "DROP TABLE t; CREATE TABLE t (b INT);")
+        assert code == 1 and "size limit" in said and empty.ask(A, "SHOW TABLES") == "t"
+        assert load(empty, "DROP TABLE t")[0] == 0
+    finally:
+        as_root(empty, f"GRANT CREATE ON `{scope}`.* TO {NAMES[A]}")
