@@ -32,8 +32,10 @@ static int make_shares(const struct worker_context *context, int root_fd, gid_t 
 		if (share->address->prefer != context->self)
 			continue;
 		if (make_share(root_fd, share, group) < 0) {
+			/* On a full disk the other sites are served; nfsd@ asks for this one again. */
+			if (errno != ENOSPC && errno != EDQUOT)
+				result = 1;
 			log_warn("make share %s", share->name);
-			result = 1;
 		}
 		if (seed_is_due(root_fd, share->name) &&
 		    (!seed_is_small(share) || seed_fill(root_fd, share, group) < 0))

@@ -158,8 +158,9 @@ def test_a_site_whose_sessions_cannot_be_made_stops_no_file_server(nodes):
         sessions.rmdir()
         for number in range(os.statvfs(nodes.data).f_ffree):
             (nodes.data / SHARE / str(number)).touch()
+        nodes.configure({SHARE: f"user = {USER}", "new.example": "user = 1002"})
         code, said = nodes.run("data1", "share-dirs")
-        assert code == 0 and "make .sessions: No space left" in said, said
+        assert code == 0 and "make .sessions: No space left" in said and "make share new.example: No space left" in said, said
     finally:
         subprocess.run(["umount", nodes.data], check=True)
 
