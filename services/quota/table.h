@@ -1,5 +1,5 @@
 /*
- * What the service `quota` knows of each site, for `supervisor quota`: a file with a line for each.
+ * What the service `quota` knows of each site, for `supervisor quota` and `fill`: a file with a line for each.
  * Only who may administer the machine can ask the kernel itself.
  */
 #ifndef SUPERVISOR_SERVICES_QUOTA_TABLE_H
@@ -16,5 +16,7 @@
 void table_put(FILE *to, const char *site, const struct usage *usage);
 /* False: there are no more. */
 bool table_get(FILE *from, char site[NAME_BYTES], struct usage *usage);
+/* One site's line of TABLE_FILE. False: it is not counted. */
+bool table_find(const char *site, struct usage *usage);
 
 #endif

@@ -10,11 +10,13 @@
 
 #include "services/nfsd/serving.h"
 #include "services/share-files/seed.h"
+#include "services/share-files/staging.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 
-#define TAKE_MS 30000 /* for the other node: to begin, and to end once it serves no more */
-#define LOOK_MS 100
+#define TAKE_MS	    30000 /* for the other node: to begin, and to end once it serves no more */
+#define LOOK_MS	    100
+#define HANDED_OVER "/handed-over" /* behind the numbers of replaced@NODE */
 
 enum { ADDING, REPLACING, GIVEN, REPLACED, UNPACKING };
 
@@ -35,8 +37,9 @@ const char *complete_unpacking(const char *node, char name[COMPLETE_NAME_BYTES])
 
 /* --- by the other data node */
 
-/* Whether `server` has done it, and what came of that. */
-static bool read_replaced(int filling_fd, const char *server, struct tree_merge *merge)
+/* Whether `server` has done it, and what came of that. An earlier release leaves files staged. */
+static bool read_replaced(int filling_fd, const char *server, struct tree_merge *merge,
+			  bool *staged)
 {
 	char name[COMPLETE_NAME_BYTES], text[100];
 	ssize_t n = readlinkat(filling_fd, step_of(REPLACED, server, name), text, sizeof(text) - 1);
@@ -45,6 +48,7 @@ static bool read_replaced(int filling_fd, const char *server, struct tree_merge 
 		return false;
 	text[n] = '\0';
 	sscanf(text, "%lu/%lu/%lu", &merge->kept, &merge->replaced, &merge->clashes);
+	*staged = strstr(text, HANDED_OVER) == NULL;
 	unlinkat(filling_fd, name, 0);
 	return true;
 }
@@ -53,16 +57,17 @@ static bool read_replaced(int filling_fd, const char *server, struct tree_merge 
  * 0: done. 1: the server has not begun, and nobody will but the caller, for whom it is `mine` now:
  * a server of an earlier release does not look, and promises its clients nothing.
  */
-static int give(int filling_fd, const char *address, const char *name, const char *mine,
-		const char *server, struct tree_merge *merge)
+static int give(int filling_fd, int share_fd, const char *address, const char *name,
+		const char *mine, const char *server, struct tree_merge *merge)
 {
 	char given[COMPLETE_NAME_BYTES];
 	uint64_t end_ms = loop_now_ms() + TAKE_MS;
+	bool staged;
 
 	unlinkat(filling_fd, step_of(REPLACED, server, given), 0);
 	if (renameat(filling_fd, name, filling_fd, step_of(GIVEN, server, given)) < 0)
 		return -1;
-	while (!read_replaced(filling_fd, server, merge)) {
+	while (!read_replaced(filling_fd, server, merge, &staged)) {
 		poll(NULL, 0, LOOK_MS);
 		if (loop_now_ms() < end_ms)
 			continue;
@@ -73,7 +78,7 @@ static int give(int filling_fd, const char *address, const char *name, const cha
 			return -1;
 		}
 	}
-	return 0;
+	return staged ? staging_hand_over_all(share_fd) : 0;
 }
 
 static int take(int filling_fd, int share_fd, const char *share_name, const char *node)
@@ -84,7 +89,8 @@ static int take(int filling_fd, int share_fd, const char *share_name, const char
 	if (tree_move_in(filling_fd, step_of(REPLACING, node, name), share_fd, &merge) < 0)
 		return -1;
 	log_info("%s: files that came by the other data node are moved in", share_name);
-	snprintf(text, sizeof(text), "%lu/%lu/%lu", merge.kept, merge.replaced, merge.clashes);
+	snprintf(text, sizeof(text), "%lu/%lu/%lu" HANDED_OVER, merge.kept, merge.replaced,
+		 merge.clashes);
 	return symlinkat(text, filling_fd, step_of(REPLACED, node, name));
 }
 
@@ -119,7 +125,8 @@ int complete_move_in(int filling_fd, int share_fd, const char *name,
 
 	step_of(merge->replace ? REPLACING : ADDING, self, mine);
 	if (merge->replace && context->peer && !serving_is(address, NULL)) {
-		int result = give(filling_fd, address, name, mine, context->peer->name, merge);
+		int result =
+			give(filling_fd, share_fd, address, name, mine, context->peer->name, merge);
 		if (result <= 0)
 			return result;
 	} else if (renameat(filling_fd, name, filling_fd, mine) < 0) {

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "services/share-files/served.h"
+#include "services/share-files/staging.h"
 #include "src/base/log.h"
 
 #define COPY_BYTES     (1u << 20)
@@ -374,6 +375,11 @@ static int merge_directory(const struct moving *m, int fd, const char *name, int
 	return result < 0 ? -1 : unlinkat(fd, name, AT_REMOVEDIR);
 }
 
+static int move_entry(const struct moving *m, int fd, const char *name)
+{
+	return staging_hand_over(fd, name) < 0 ? -1 : renameat(fd, name, m->to, name);
+}
+
 /* PHP's compiled copy of a file is good for as long as the file's time is the same. */
 static int replace_file(const struct moving *m, int fd, const char *name, const struct stat *from,
 			const struct stat *there)
@@ -381,7 +387,11 @@ static int replace_file(const struct moving *m, int fd, const char *name, const 
 	m->merge->replaced++;
 	if (from->st_mtime == there->st_mtime && utimensat(fd, name, NULL, AT_SYMLINK_NOFOLLOW) < 0)
 		return -1;
-	return renameat(fd, name, m->to, name);
+	/* A page's file of mode 640 has the site's group, not the web server's: it stays private. */
+	if (((from->st_mode | there->st_mode) & S_IROTH) == 0 && from->st_gid != there->st_gid &&
+	    fchownat(fd, name, (uid_t)-1, there->st_gid, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	return move_entry(m, fd, name);
 }
 
 static int move_one(void *owner, int fd, const char *name, int depth)
@@ -394,7 +404,7 @@ static int move_one(void *owner, int fd, const char *name, int depth)
 	if (rank_of(name, &from) != m->rank)
 		return 0;
 	if (fstatat(m->to, name, &there, AT_SYMLINK_NOFOLLOW) < 0)
-		return errno == ENOENT ? renameat(fd, name, m->to, name) : -1;
+		return errno == ENOENT ? move_entry(m, fd, name) : -1;
 	const bool clash = S_ISDIR(from.st_mode) != S_ISDIR(there.st_mode);
 	if (!clash && S_ISDIR(from.st_mode))
 		return merge_directory(m, fd, name, depth);

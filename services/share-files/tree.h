@@ -67,7 +67,7 @@ struct tree_merge {
  * Moves all that is in the directory `name` of from_fd into to_fd, on the same filesystem, and
  * merges directories that are in both. What does not find its place is removed, and so is the
  * directory, once all is on the disks. Directories come first and `index.*` last: a page that can
- * be asked for has what it includes. -1 with errno; to be called again then.
+ * be asked for has what it includes. What is staged gets its owner as it moves (staging.h). -1 with errno; to be called again then.
  */
 int tree_move_in(int from_fd, const char *name, int to_fd, struct tree_merge *merge);
 

@@ -15,12 +15,16 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/quota/table.h"
 #include "services/share-files/complete.h"
+#include "services/share-files/inspect.h"
 #include "services/share-files/seed.h"
 #include "services/share-files/served.h"
+#include "services/share-files/staging.h"
 #include "services/share-files/tree.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -33,22 +37,22 @@
 #define LINE_BYTES   512
 #define PROGRESS_MS  1000
 #define NEW_SHARE_MS 10000
-#define COMPLAINTS   20	       /* of tar that are passed on */
-#define NO_TIME_S    315532800 /* 1980: older files are those of archives that keep no times */
+#define COMPLAINTS   20 /* of tar that are passed on */
+#define MIB	     (1 << 20)
 
 struct upload {
 	int client;
 	struct worker_context context;
 	struct upload_request request;
 	const struct cluster_share *share;
-	struct tree_owner owner;
+	struct tree_owner owner; /* of what is unpacked */
 	int archive;
 	int root_fd, share_fd;
 	int filling_fd;			     /* ROOT/.filling/SHARE, locked */
 	const char *directory;		     /* ROOT */
 	char unpacking[COMPLETE_NAME_BYTES]; /* in filling_fd */
-	unsigned long files, left_out;
-	uint64_t bytes;
+	struct inspection inspection;
+	bool no_room;	      /* says tar */
 	char end[LINE_BYTES]; /* the last line, for when nothing is left to do */
 };
 
@@ -198,6 +202,8 @@ static int rules_for(const struct upload *u)
 static pid_t start_tar(const struct upload *u, int into_fd, const char *option, const int out[2],
 		       const int err[2])
 {
+	/* A backup's dumps and logs are not restored, and must not use up the quota. */
+#define EXCLUDE(name) ("--exclude=./" name),
 	char *const argv[] = {"tar",
 			      "--extract",
 			      "--verbose",
@@ -208,7 +214,8 @@ static pid_t start_tar(const struct upload *u, int into_fd, const char *option, 
 			      "--warning=no-timestamp",
 			      "--warning=no-unknown-keyword",
 			      (char *)(uintptr_t)option,
-			      NULL};
+			      u->request.path[0] == '\0' ? "--anchored" : NULL,
+			      SHARE_PAST(EXCLUDE) NULL};
 	int rules = rules_for(u);
 
 	if (rules < 0 && errno != ENOSYS && errno != EOPNOTSUPP)
@@ -231,6 +238,8 @@ static pid_t start_tar(const struct upload *u, int into_fd, const char *option, 
 /* What tar complains of goes to the client, up to a point. */
 static void pass_on(struct upload *u, char *text, unsigned *complaints)
 {
+	u->no_room |= strstr(text, "quota exceeded") || strstr(text, "No space left") ||
+		      strstr(text, ": Wrote only ");
 	for (char *line = strtok(text, "\n"); line != NULL; line = strtok(NULL, "\n"))
 		if ((*complaints)++ < COMPLAINTS)
 			tell(u, UPLOAD_NOTE, "%.400s", line);
@@ -275,6 +284,21 @@ static bool follow_tar(struct upload *u, int out, int err)
 	return true;
 }
 
+/* After a short write, tar does not say which of the two was the limit. */
+static void tell_no_room(struct upload *u)
+{
+	struct statvfs disk = {0};
+	char quota[80] = "";
+
+	fstatvfs(u->root_fd, &disk);
+	if (u->share->quota_bytes > 0)
+		snprintf(quota, sizeof(quota), "the site's quota is %.1f MiB, and ",
+			 (double)u->share->quota_bytes / MIB);
+	tell(u, UPLOAD_FAILED,
+	     "the archive does not fit: %sthe disk has %.1f MiB left; nothing was changed", quota,
+	     (double)disk.f_bavail * (double)disk.f_frsize / MIB);
+}
+
 static int unpack(struct upload *u, int into_fd)
 {
 	uint8_t first[8] = {0};
@@ -302,102 +326,11 @@ static int unpack(struct upload *u, int into_fd)
 	close(err[0]);
 	while (waitpid(tar, &status, 0) < 0 && errno == EINTR)
 		;
-	if (followed && status != 0)
+	if (followed && status != 0 && u->no_room)
+		tell_no_room(u);
+	else if (followed && status != 0)
 		tell(u, UPLOAD_FAILED, "tar could not unpack all of it; nothing was changed");
 	return followed && status == 0 ? 0 : -1;
-}
-
-/* --- what may not be there, and modes */
-
-/*
- * Whether a link, `depth` directories below the share, leads to a place in it. It may go up only at
- * its beginning: behind another link, ".." would lead who knows where.
- */
-static bool stays_inside(const char *target, int depth, const char *share_name)
-{
-	const size_t length = strlen(share_name);
-
-	if (strncmp(target, "/srv/", 5) == 0 && strncmp(target + 5, share_name, length) == 0 &&
-	    (target[5 + length] == '/' || target[5 + length] == '\0')) {
-		target += 5 + length;
-		depth = 0;
-	} else if (target[0] == '/') {
-		return false;
-	}
-	while (strncmp(target, "../", 3) == 0 || strcmp(target, "..") == 0) {
-		if (depth-- == 0)
-			return false;
-		target += target[2] == '/' ? 3 : 2;
-	}
-	for (const char *up = target; (up = strstr(up, "..")) != NULL; up += 2)
-		if ((up == target || up[-1] == '/') && (up[2] == '/' || up[2] == '\0'))
-			return false;
-	return true;
-}
-
-static int leave_out(struct upload *u, int fd, const char *name, const char *why)
-{
-	if (u->left_out++ < COMPLAINTS)
-		tell(u, UPLOAD_NOTE, "left out: %.200s %s", name, why);
-	return unlinkat(fd, name, 0);
-}
-
-/* What a site brings along from another host, and finds nobody here who reads it, or reads it as it
- * is meant. */
-static void note_foreign(struct upload *u, int fd, const char *name)
-{
-	char text[4096], home[NAME_BYTES + 8];
-
-	if (strcmp(name, ".htaccess") == 0)
-		tell(u, UPLOAD_NOTE,
-		     ".htaccess is not read here: `supervisor import .htaccess` writes what it "
-		     "says for cluster.conf");
-	if (strcmp(name, ".user.ini") != 0)
-		return;
-	text[served_read(fd, name, text, sizeof(text) - 1)] = '\0';
-	const char *path = strstr(text, "auto_prepend_file");
-	snprintf(home, sizeof(home), "/srv/%s/", u->share->name);
-	path = path ? path + strcspn(path, "/\n") : "";
-	if (*path == '/' && strncmp(path, home, strlen(home)) != 0)
-		tell(u, UPLOAD_NOTE,
-		     ".user.ini: auto_prepend_file leads to another host's %.*s, and without that "
-		     "file no page is made: the site lies in %s",
-		     (int)strcspn(path, "'\" \t\r\n"), path, home);
-}
-
-static int tidy_one(void *owner, int fd, const char *name, int depth)
-{
-	struct upload *u = owner;
-	char target[PATH_MAX];
-	struct stat st;
-
-	/* Of a backup: the present ones stay. */
-	if (depth == 0 && served_is_kept(name))
-		return tree_remove(fd, name);
-	if (depth == 0)
-		note_foreign(u, fd, name);
-	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		return -1;
-	if (S_ISLNK(st.st_mode)) {
-		ssize_t n = readlinkat(fd, name, target, sizeof(target) - 1);
-		target[n < 0 ? 0 : n] = '\0';
-		if (n < 0 || !stays_inside(target, depth, u->share->name))
-			return leave_out(u, fd, name, "is a link that leads out of the share");
-		u->files++;
-		return 0;
-	}
-	if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
-		return leave_out(u, fd, name, "is neither a file, a directory nor a link");
-	/* The web server's group reads all; nobody but the user writes; no set-user-id. */
-	const mode_t mode = (st.st_mode & 0755) | (S_ISDIR(st.st_mode) ? 0750 : 0640);
-	if ((st.st_mode & 07777) != mode && fchmodat(fd, name, mode, 0) < 0)
-		return -1;
-	if (S_ISDIR(st.st_mode))
-		return tree_walk_below(fd, name, depth, owner, tidy_one);
-	u->files++;
-	u->bytes += (uint64_t)st.st_size;
-	/* A browser would keep a file of 1970 for years. */
-	return st.st_mtime < NO_TIME_S ? utimensat(fd, name, NULL, 0) : 0;
 }
 
 /* --- the steps of one upload */
@@ -434,14 +367,52 @@ static int open_above_link(const struct upload *u, int fd, const struct tree_own
 	return open_below(fd, above, owner);
 }
 
-static int tidy(struct upload *u, int stage_fd)
+static void pass_note(void *upload, const char *text)
 {
-	if (tree_walk(stage_fd, 0, u, tidy_one) == 0)
-		return syncfs(stage_fd) < 0 ? failed(u, "have it written to the disks") : 0;
+	tell(upload, UPLOAD_NOTE, "%s", text);
+}
+
+/* The directory that was filled is open to the web server, whatever mode "." had in the archive. */
+static int inspect(struct upload *u, int stage_fd, int into_fd)
+{
+	u->inspection = (struct inspection){.site = u->share->name, .note = pass_note, .owner = u};
+	if (fchmod(into_fd, 0755) == 0 && inspect_tree(stage_fd, &u->inspection) == 0)
+		return 0;
 	if (errno != ELOOP)
 		return failed(u, "check what was unpacked");
 	tell(u, UPLOAD_FAILED,
 	     "found directories nested deeper than %d levels; nothing was changed", TREE_DEPTH_MAX);
+	return -1;
+}
+
+static bool exceeds(uint64_t used, int64_t growth, uint64_t limit)
+{
+	return growth > 0 && used + (uint64_t)growth > limit;
+}
+
+/* Decided beforehand, since the move must not stop half way: the kernel lets this service exceed quotas. */
+static int check_quota(struct upload *u, int stage_fd)
+{
+	struct staging_growth growth;
+	struct usage usage;
+
+	if (!table_find(u->share->name, &usage) || usage.bytes_limit == 0)
+		return 0;
+	if (staging_measure(stage_fd, u->share_fd, u->share->user, u->request.replace, &growth) < 0)
+		return failed(u, "measure what was unpacked");
+	if (exceeds(usage.bytes, growth.bytes, usage.bytes_limit))
+		tell(u, UPLOAD_FAILED,
+		     "the site would have %.1f MiB, and its quota is %.1f MiB; nothing was changed",
+		     (double)(usage.bytes + (uint64_t)growth.bytes) / MIB,
+		     (double)usage.bytes_limit / MIB);
+	else if (exceeds(usage.files, growth.files, usage.files_limit))
+		tell(u, UPLOAD_FAILED,
+		     "the site would have %llu files, and its quota allows %llu; nothing was "
+		     "changed",
+		     (unsigned long long)usage.files + (uint64_t)growth.files,
+		     (unsigned long long)usage.files_limit);
+	else
+		return 0;
 	return -1;
 }
 
@@ -456,8 +427,9 @@ static int fill_stage(struct upload *u)
 	    (above_fd = open_above_link(u, stage_fd, &u->owner)) < 0 ||
 	    (into_fd = open_below(stage_fd, u->request.path, &u->owner)) < 0) {
 		failed(u, "make a directory to unpack in");
-	} else if (unpack(u, into_fd) == 0) {
-		result = tidy(u, stage_fd);
+	} else if (unpack(u, into_fd) == 0 && inspect(u, stage_fd, into_fd) == 0 &&
+		   check_quota(u, stage_fd) == 0) {
+		result = syncfs(stage_fd) < 0 ? failed(u, "have it written to the disks") : 0;
 	}
 	if (above_fd >= 0)
 		close(above_fd);
@@ -485,7 +457,7 @@ static int move_link(const struct upload *u)
 		return -1;
 	int result = -1;
 	if (symlinkat(target, u->filling_fd, draft) == 0 &&
-	    fchownat(u->filling_fd, draft, u->owner.uid, u->owner.gid, AT_SYMLINK_NOFOLLOW) == 0)
+	    fchownat(u->filling_fd, draft, u->share->user, u->owner.gid, AT_SYMLINK_NOFOLLOW) == 0)
 		result = renameat(u->filling_fd, draft, at, slash ? slash + 1 : u->request.link);
 	return tree_close(at, result) < 0 ? -1 : syncfs(u->share_fd);
 }
@@ -510,8 +482,8 @@ static int publish(struct upload *u)
 						     : " (--replace replaces them)");
 	else if (merge.replaced > 0)
 		snprintf(kept, sizeof(kept), "; %lu took the place of others", merge.replaced);
-	tell(u, UPLOAD_DONE, "%lu files, %llu KiB%s", u->files, (unsigned long long)u->bytes >> 10,
-	     kept);
+	tell(u, UPLOAD_DONE, "%lu files, %llu KiB%s", u->inspection.found.files,
+	     (unsigned long long)u->inspection.found.bytes >> 10, kept);
 	return 0;
 }
 
@@ -590,7 +562,9 @@ static int serve(struct upload *u, gid_t group)
 		return failed(u, u->directory);
 	if (!is_possible(u))
 		return -1;
-	u->owner = (struct tree_owner){u->share->user, group};
+	const uid_t user = u->share->user;
+	u->owner =
+		(struct tree_owner){u->share->quota_bytes > 0 ? staging_user(user) : user, group};
 	complete_unpacking(u->context.self->name, u->unpacking);
 	if (complete_recover(u->share_fd, u->filling_fd, u->share->name, u->context.self->name) < 0)
 		failed(u, "complete what was interrupted before");

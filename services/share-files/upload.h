@@ -7,7 +7,7 @@
  *
  *	ROOT/.filling/SHARE/unpacking@NODE    what it is called then: complete.h
  *
- * tar(1) unpacks, as the share's user, who can write nowhere else. So what is wrong or evil in an
+ * tar(1) unpacks, as the share's user or its staging user (staging.h), and can write nowhere else. So what is wrong or evil in an
  * archive is wrong or evil in a place that belongs to whoever sent it.
  */
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_UPLOAD_H

@@ -2,6 +2,7 @@
 
 import io
 import os
+import re
 import subprocess
 import tarfile
 import time
@@ -102,7 +103,7 @@ def tar(*members, mode="w:"):
 def test_an_archive_becomes_part_of_the_share(site, mode):
     # As root made it, on a machine where others have these numbers.
     code, said = site.fill(SHARE, archive=tar(
-        ("./wp/config.php", "secret", {"mode": 0o600, "uid": 0, "gid": 0}), ("./wp/old", "1970", {"mtime": 0}),
+        ("./wp/config.php", "secret", {"mode": 0o440, "uid": 0, "gid": 0}), ("./wp/old", "1970", {"mtime": 0}),
         ("./run", "#!", {"mode": 0o6777, "uid": 0}), ("./index.php", "new"), mode=mode))
     assert code == 0 and "4 files" in said and "1 were there already, and stayed" in said, said
     assert (site.share / "index.php").read_text() == "old"
@@ -134,6 +135,58 @@ def test_what_a_site_brings_from_another_host_and_nobody_reads_is_named(site):
     assert "another host's /var/www/shop/wordfence-waf.php, " in said and f"the site lies in /srv/{SHARE}/" in said, said
     code, said = site.fill(SHARE, "--replace", archive=tar((".user.ini", ini.format(f"/srv/{SHARE}")), ("a/.htaccess", "")))
     assert code == 0 and len(said.splitlines()) == 1, said
+
+
+def test_each_htaccess_that_denies_is_named(site):
+    """A shop's paid downloads became public without a word."""
+    code, said = site.fill(f"{SHARE}/shop", archive=tar(
+        ("paid/.htaccess", "deny from all"), ("a/b/.htaccess", "Require all denied"), ("cache/.htaccess", "AddType text/plain .log"),
+        ("huge/.htaccess", "#\n" * 200_000 + "deny from all"), ("linked/.htaccess", "", {"type": tarfile.SYMTYPE, "linkname": "../paid/.htaccess"})))
+    assert code == 0 and "4 .htaccess files deny access" in said, said
+    assert sorted(re.findall(r"(\S+)/.htaccess denies access", said)) == ["shop/a/b", "shop/huge", "shop/linked", "shop/paid"]
+
+
+def test_what_was_private_stays_private(site):
+    """A restore made files of mode 600 readable for the web server."""
+    (site.share / "by-a-page").write_text("secret")
+    os.chown(site.share / "by-a-page", USER, USER)
+    (site.share / "by-a-page").chmod(0o640)
+    folder = {"type": tarfile.DIRTYPE, "mode": 0o700}
+    code, said = site.fill(SHARE, "--replace", archive=tar(
+        ("key", "secret", {"mode": 0o400}), ("vault", "", folder), ("public", "x", {"mode": 0o604}), ("by-a-page", "secret", {"mode": 0o640})))
+    assert code == 0 and "2 files and directories are private" in said, said
+    assert [(site.share / name).stat().st_mode & 0o777 for name in ("key", "vault", "public")] == [0o600, 0o700, 0o644]
+    assert (site.share / "by-a-page").stat().st_gid == USER
+    assert site.fill(f"{SHARE}/release", archive=tar((".", "", folder)))[0] == 0  # as mktemp -d makes it
+    assert (site.share / "release").stat().st_mode & 0o777 == 0o755
+
+
+@pytest.fixture
+def limited(site):
+    """With a quota of 1 MiB and 128 files, of which the quota service has counted 600 KiB and 2 files."""
+    with open(site.where / "cluster.conf", "a") as file:
+        file.write("quota = 1M\n")
+    assert site.fill(SHARE, archive=tar(("photos/big", "x" * (600 << 10))))[0] == 0
+    site.run("sh", "-c", f"mkdir /run/quota && echo {SHARE} {600 << 10} {1 << 20} 2 128 >/run/quota/sites").check_returncode()
+    return site
+
+
+def test_what_is_replaced_does_not_count_against_the_quota(limited):
+    link = ("storage", "", {"type": tarfile.SYMTYPE, "linkname": f"/srv/{SHARE}/photos"})
+    code, said = limited.fill(SHARE, "--replace", archive=tar(("photos/big", "y" * (700 << 10)), ("new/deep/file", "x"), link))
+    assert code == 0 and os.readlink(limited.share / "storage") == f"/srv/{SHARE}/photos", said
+    assert limited.fill(f"{SHARE}/releases/1", "--link=current", archive=tar(("version", "1")))[0] == 0
+    assert {path.lstat().st_uid for path in limited.share.rglob("*") if path.name != "index.php"} == {USER}
+
+
+@pytest.mark.parametrize("members, why", [
+    ([("photos/more", "x" * (600 << 10))], "the site would have 1.2 MiB, and its quota is 1.0 MiB"),
+    ([(f"empty-{number}", "") for number in range(127)], "the site would have 129 files, and its quota allows 128"),
+], ids=["bytes", "files"])
+def test_what_exceeds_the_quota_changes_nothing(limited, members, why):
+    code, said = limited.fill(SHARE, "--replace", archive=tar(*members))
+    assert code == 1 and f"{why}; nothing was changed" in said, said
+    assert len(list(limited.share.rglob("*"))) == 3 and limited.nothing_left()
 
 
 def test_what_is_there_is_replaced_when_asked_for(site):
