@@ -5,6 +5,7 @@
 #include <sys/quota.h>
 
 /* OCFS2 has a block of 4 KiB for each file, which no quota counts. */
+#define INODE_BYTES  4096
 #define BYTES_A_FILE 8192
 #define KIB	     1024 /* in which the kernel is told the limits */
 
@@ -48,4 +49,9 @@ int limits_set(const char *device, uint32_t user, const struct usage *usage)
 uint64_t limits_files(uint64_t bytes)
 {
 	return bytes / BYTES_A_FILE;
+}
+
+uint64_t limits_footprint(const struct usage *usage)
+{
+	return usage->bytes + usage->files * INODE_BYTES;
 }

@@ -20,5 +20,7 @@ int limits_set(const char *device, uint32_t user, const struct usage *usage);
 
 /* A file takes room besides what it holds: so many may be in a quota of so many bytes. */
 uint64_t limits_files(uint64_t bytes);
+/* The bytes of the disk that a user takes, with the inodes. */
+uint64_t limits_footprint(const struct usage *usage);
 
 #endif

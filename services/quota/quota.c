@@ -1,25 +1,47 @@
 /*
- * Worker `@quota`: holds each site to the `quota` of its share in cluster.conf, and says who has
- * come near it. Either data node does, since the limits lie on the filesystem that both have
+ * Worker `@quota`: holds each site to the `quota` of its share in cluster.conf, and raises an alarm for a site that is near it, or that fills the disk. Either data node does, since the limits lie on the filesystem that both have
  * mounted; each tells the other every 10 s what was written by it.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
+#include "services/nfsd/serving.h"
 #include "services/quota/table.h"
+#include "services/share-files/staging.h"
+#include "services/share-files/tree.h"
+#include "services/share-owner/owners.h"
 #include "src/base/log.h"
+#include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
-#define LOOK_MS	     10000
-#define NEAR_PERCENT 90
-#define FULL_PERCENT 99
-#define STATUS_BYTES 200
+#define LOOK_MS		10000
+#define NEAR_PERCENT	90
+#define FULL_PERCENT	99
+#define WELL_PERCENT	85 /* a site that was nearly full is well again below this */
+#define SHORT_PERCENT	20 /* of the disk: twice what data-health calls nearly full */
+#define SHORT_BYTES_MAX (UINT64_C(40) << 30)
+#define OLD_OWNER_LOOKS 3 /* a change of user that takes longer is an alarm */
+#define DATA		"/data"
 
 enum fill { FILL_WELL, FILL_NEAR, FILL_FULL };
+
+struct site {
+	enum fill fill;
+	bool crowds_out;
+	unsigned old_owner_looks;
+};
+
+struct disk {
+	uint64_t free_bytes, all_bytes; /* both 0: not known */
+};
 
 static const char *const words[] = {"", "nearly full", "full"};
 
@@ -28,18 +50,17 @@ static bool has_used(uint64_t part, uint64_t whole, unsigned percent)
 	return part * 100 >= whole * percent;
 }
 
+static bool is_above(const struct usage *usage, unsigned percent)
+{
+	return usage->bytes_limit > 0 && (has_used(usage->bytes, usage->bytes_limit, percent) ||
+					  has_used(usage->files, usage->files_limit, percent));
+}
+
 static enum fill fill_of(const struct usage *usage)
 {
-	static const struct {
-		unsigned percent;
-		enum fill fill;
-	} steps[] = {{FULL_PERCENT, FILL_FULL}, {NEAR_PERCENT, FILL_NEAR}};
-
-	for (size_t i = 0; usage->bytes_limit > 0 && i < sizeof(steps) / sizeof(steps[0]); i++)
-		if (has_used(usage->bytes, usage->bytes_limit, steps[i].percent) ||
-		    has_used(usage->files, usage->files_limit, steps[i].percent))
-			return steps[i].fill;
-	return FILL_WELL;
+	if (is_above(usage, FULL_PERCENT))
+		return FILL_FULL;
+	return is_above(usage, NEAR_PERCENT) ? FILL_NEAR : FILL_WELL;
 }
 
 /* Also where it is set already: a node that has counted for a user without limits goes on without,
@@ -54,45 +75,122 @@ static void set_limit(const struct cluster_share *share)
 		log_warn("%s: read what user %u has", share->name, share->user);
 	else if (limits_set(DRBD_DEVICE, share->user, &wanted) < 0)
 		log_warn("%s: limit user %u", share->name, share->user);
+	else if (share->quota_bytes > 0 &&
+		 limits_set(DRBD_DEVICE, staging_user(share->user), &wanted) < 0)
+		log_warn("%s: limit its staging user", share->name);
 	else if (found.bytes_limit != wanted.bytes_limit)
 		log_info("%s: may fill %llu MiB", share->name,
 			 (unsigned long long)(wanted.bytes_limit >> 20));
 }
 
-/* Whoever has come nearer to his limit is told of in the log. */
-static enum fill judge(const char *site, const struct usage *usage, enum fill before)
+/* A site that stays near the threshold does not raise the alarm again and again. */
+static enum fill judge(const struct usage *usage, enum fill before)
 {
 	const enum fill now = fill_of(usage);
 
-	if (now > before)
-		log_warnx("%s: %s: %llu of %llu MiB, %llu of %llu files", site, words[now],
-			  (unsigned long long)(usage->bytes >> 20),
-			  (unsigned long long)(usage->bytes_limit >> 20),
-			  (unsigned long long)usage->files, (unsigned long long)usage->files_limit);
-	return now;
+	return now == FILL_WELL && before != FILL_WELL && is_above(usage, WELL_PERCENT) ? FILL_NEAR
+											: now;
 }
 
-static void look(const struct cluster *cluster, enum fill fill[CLUSTER_SHARES_MAX])
+/* Whether the disk is short of space, the site has much of it, and no quota keeps it from the rest. */
+static bool crowds_out(const struct usage *usage, const struct disk *disk)
+{
+	const uint64_t short_bytes = MIN(disk->all_bytes / 100 * SHORT_PERCENT, SHORT_BYTES_MAX);
+
+	return disk->free_bytes < short_bytes && limits_footprint(usage) >= short_bytes / 2 &&
+	       (usage->bytes_limit == 0 || usage->bytes_limit > usage->bytes + disk->free_bytes);
+}
+
+/* Only the node that serves the site looks: on the other one it would cost locks of the cluster. */
+static bool has_old_owner(const struct cluster_share *share)
+{
+	char path[sizeof(DATA "/") + sizeof(share->name)];
+	struct owners owners;
+
+	snprintf(path, sizeof(path), DATA "/%s", share->name);
+	const int fd = serving_is(share->address->name, NULL) ? tree_open(AT_FDCWD, path) : -1;
+	return fd >= 0 && tree_close(fd, owners_read(fd, &owners)) == 0 &&
+	       owners_pending(&owners, share->user);
+}
+
+/* Appends to a list of ALARM_BYTES. */
+__attribute__((format(printf, 3, 4))) static void append(char *list, const char *separator,
+							 const char *fmt, ...)
+{
+	size_t used = strlen(list);
+	va_list ap;
+
+	snprintf(list + used, ALARM_BYTES - used, "%s", used > 0 ? separator : "");
+	used = strlen(list);
+	va_start(ap, fmt);
+	vsnprintf(list + used, ALARM_BYTES - used, fmt, ap);
+	va_end(ap);
+}
+
+/* The text has no usage in it: each change of an alarm is logged. */
+static void describe(char *alarm, const struct cluster_share *share, const struct site *site)
+{
+	const char *separator = "; ", *kind = alarm[0] ? "" : "quota: ";
+
+	if (site->fill != FILL_WELL)
+		append(alarm, separator, "%s%s is %s", kind, share->name, words[site->fill]);
+	else if (site->crowds_out)
+		append(alarm, separator,
+		       "%s%s (user %u) is filling the disk, and no quota stops it", kind,
+		       share->name, share->user);
+	else if (site->old_owner_looks > OLD_OWNER_LOOKS)
+		append(alarm, separator,
+		       "%s%s has files of its earlier user: see `supervisor log share-owner@%s`",
+		       kind, share->name, share->name);
+}
+
+static void update(const struct cluster_share *share, struct site *site, const struct usage *usage,
+		   const struct disk *disk)
+{
+	const enum fill before = site->fill;
+
+	site->fill = judge(usage, before);
+	if (site->fill > before)
+		log_warnx("%s: %s: %llu of %llu MiB, %llu of %llu files", share->name,
+			  words[site->fill], (unsigned long long)(usage->bytes >> 20),
+			  (unsigned long long)(usage->bytes_limit >> 20),
+			  (unsigned long long)usage->files, (unsigned long long)usage->files_limit);
+	site->crowds_out = crowds_out(usage, disk);
+	site->old_owner_looks = has_old_owner(share) ? site->old_owner_looks + 1 : 0;
+}
+
+static struct disk read_disk(void)
+{
+	struct statvfs space;
+
+	if (statvfs(DATA, &space) < 0)
+		return (struct disk){0};
+	return (struct disk){(uint64_t)space.f_bavail * space.f_frsize,
+			     (uint64_t)space.f_blocks * space.f_frsize};
+}
+
+static void look(const struct cluster *cluster, struct site site[CLUSTER_SHARES_MAX])
 {
 	FILE *table = fopen(TABLE_FILE ".new", "we");
-	char status[STATUS_BYTES] = "";
-	size_t used = 0;
+	const struct disk disk = read_disk();
+	char status[ALARM_BYTES] = "", alarm[ALARM_BYTES] = "";
 	struct usage usage;
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
-		const char *site = cluster->share[i].name;
-		if (limits_read(DRBD_DEVICE, cluster->share[i].user, &usage) < 0)
+		const struct cluster_share *share = &cluster->share[i];
+		if (limits_read(DRBD_DEVICE, share->user, &usage) < 0)
 			continue;
 		if (table)
-			table_put(table, site, &usage);
-		fill[i] = judge(site, &usage, fill[i]);
-		if (fill[i] != FILL_WELL && used < sizeof(status))
-			used += (size_t)snprintf(status + used, sizeof(status) - used, "%s%s: %s",
-						 used ? ", " : "", site, words[fill[i]]);
+			table_put(table, share->name, &usage);
+		update(share, &site[i], &usage, &disk);
+		if (site[i].fill != FILL_WELL)
+			append(status, ", ", "%s: %s", share->name, words[site[i].fill]);
+		describe(alarm, share, &site[i]);
 	}
 	if (!table || fclose(table) != 0 || rename(TABLE_FILE ".new", TABLE_FILE) < 0)
 		log_warn("write %s", TABLE_FILE);
 	worker_status("%s", status);
+	worker_alarm(alarm, false);
 }
 
 static bool has_quotas(const struct cluster *cluster)
@@ -126,7 +224,7 @@ static void wait_without(const struct worker_context *context)
 
 int quota_worker(int argc, char **argv)
 {
-	static enum fill fill[CLUSTER_SHARES_MAX];
+	static struct site site[CLUSTER_SHARES_MAX];
 	struct worker_context context;
 
 	(void)argv;
@@ -143,10 +241,10 @@ int quota_worker(int argc, char **argv)
 	}
 	for (size_t i = 0; i < context.cluster->share_count; i++)
 		set_limit(&context.cluster->share[i]);
-	look(context.cluster, fill);
+	look(context.cluster, site);
 	worker_ready();
 	for (;;) {
 		poll(NULL, 0, LOOK_MS);
-		look(context.cluster, fill);
+		look(context.cluster, site);
 	}
 }

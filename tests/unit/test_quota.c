@@ -48,6 +48,48 @@ static void the_smallest_quota_is_no_exception(void **state)
 	assert_int_equal(filled(0, 1 << 20, 128), FILL_FULL);
 }
 
+static void an_alarm_ends_well_below_its_threshold(void **state)
+{
+	(void)state;
+	assert_int_equal(judge(&(struct usage){89, 100, 0, 100}, FILL_WELL), FILL_WELL);
+	assert_int_equal(judge(&(struct usage){89, 100, 0, 100}, FILL_FULL), FILL_NEAR);
+	assert_int_equal(judge(&(struct usage){84, 100, 0, 100}, FILL_NEAR), FILL_WELL);
+}
+
+static void a_site_that_can_take_the_rest_of_the_disk_is_named(void **state)
+{
+	const struct disk tight = {15 * GIB, 100 * GIB}, roomy = {30 * GIB, 100 * GIB};
+
+	(void)state;
+	assert_true(crowds_out(&(struct usage){.bytes = 60 * GIB}, &tight));
+	assert_false(crowds_out(&(struct usage){.bytes = 60 * GIB}, &roomy));
+	assert_false(crowds_out(&(struct usage){.bytes = GIB}, &tight));
+	/* Empty files take an inode each. */
+	assert_true(crowds_out(&(struct usage){.files = 10000000}, &tight));
+	assert_true(
+		crowds_out(&(struct usage){.bytes = 60 * GIB, .bytes_limit = 500 * GIB}, &tight));
+	assert_false(
+		crowds_out(&(struct usage){.bytes = 60 * GIB, .bytes_limit = 70 * GIB}, &tight));
+}
+
+static void one_alarm_names_all_sites(void **state)
+{
+	const struct cluster_share a = {.name = "a.example"},
+				   b = {.name = "b.example", .user = 1002};
+	char alarm[ALARM_BYTES] = "";
+
+	(void)state;
+	describe(alarm, &a, &(struct site){.old_owner_looks = 1});
+	assert_string_equal(alarm, "");
+	describe(alarm, &a, &(struct site){.fill = FILL_NEAR});
+	describe(alarm, &b, &(struct site){.crowds_out = true});
+	describe(alarm, &a, &(struct site){.old_owner_looks = 9});
+	assert_string_equal(alarm,
+			    "quota: a.example is nearly full; b.example (user 1002) is filling the "
+			    "disk, and no quota stops it; a.example has files of its earlier user: "
+			    "see `supervisor log share-owner@a.example`");
+}
+
 static void what_the_service_writes_the_command_reads(void **state)
 {
 	const struct usage wanted = {1, 5 * GIB, 3, 4};
@@ -76,6 +118,9 @@ int main(void)
 		cmocka_unit_test(a_site_is_full_by_bytes),
 		cmocka_unit_test(a_site_is_full_by_the_number_of_its_files),
 		cmocka_unit_test(the_smallest_quota_is_no_exception),
+		cmocka_unit_test(an_alarm_ends_well_below_its_threshold),
+		cmocka_unit_test(a_site_that_can_take_the_rest_of_the_disk_is_named),
+		cmocka_unit_test(one_alarm_names_all_sites),
 		cmocka_unit_test(what_the_service_writes_the_command_reads),
 	};
 
