@@ -18,7 +18,7 @@ OUT := $(BUILD)/$(VARIANT)
 # mapped by 64 KiB, and everything else is spread over twice as much. bench/inits.py shows whether it is so.
 ALWAYS := $(wildcard supervisor.c $(addsuffix .c, \
 	$(addprefix src/base/,arena log loop random small_file socket) \
-	$(addprefix src/config/,config expand file keys lines order profile service service_keys service_keys_cage \
+	$(addprefix src/config/,config expand expand_table file keys lines order profile service service_keys service_keys_cage \
 		service_keys_life source sysvalues text values) \
 	$(addprefix src/control/,options server verbs) \
 	$(addprefix src/log/,log_process store) \

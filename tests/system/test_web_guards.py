@@ -275,8 +275,12 @@ RELEASED = pathlib.Path(__file__).with_name("released")
 
 @pytest.mark.parametrize("own", ["lighttpd.conf.in", "lighttpd.service"])
 def test_an_operators_copy_of_a_released_file_works_and_is_safe(own):
-    """The old configuration knows no wildcards."""
-    with Site(SITES.replace("closed = /\n", ""), own=[RELEASED / own]) as site:
+    patterns = " *.sql composer.json /exports/*.csv /logs/**/today"
+    with Site(SITES.replace(patterns, ""), own=[RELEASED / own]) as site:
+        # The old configuration would guard nothing by them, so they are refused.
+        cluster = pathlib.Path(site.supervised.config, "cluster.conf")
+        cluster.write_text(cluster.read_text().replace("/deep/er", "/deep/er" + patterns))
+        assert ("patterns need" in site.supervised.ctl("reload", "--check").stderr) == (own == "lighttpd.conf.in")
         fill(site)
         put(site, "b.example", "releases/1/page.php", TELL)
         put(site, "b.example", "releases/1/style.css", "open")
