@@ -168,6 +168,20 @@ def test_nothing_in_a_queue_misleads_the_service(tmp_path):
 
 
 @needs_relay
+def test_a_queue_that_cannot_be_worked_off_is_an_alarm(tmp_path):
+    """A message that could not be removed would be sent again and again."""
+    with data_node({"a": ["again"], "b": ["one"]}) as s, relay(s, tmp_path):
+        shell(s, "cd /srv/a.example/.mail; chown -R 1001 .; chmod +t .; seq 100001 | xargs touch")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("the alarm", lambda: "a.example has too many files in .mail" in s.ctl("why").stdout)
+            shell(s, "cd /srv/a.example/.mail; seq 100001 | xargs rm")
+            wait_for("the other alarm", lambda: "mail: a.example has a file error" in s.ctl("why").stdout)
+            wait_for("the neighbour's message", lambda: delivered(tmp_path))
+        assert [to for to, _ in delivered(tmp_path)] == ["one"]
+
+
+@needs_relay
 def test_the_hourly_limit_outlasts_the_process(tmp_path):
     """Any site's change restarts the service. After a takeover it is another process too, with the same disk."""
     with data_node({"a": ["nobody", "one", "two", "three"], "b": ["busy"] * 30}, a="mail = 2", b="mail = 3") as s, relay(s, tmp_path):

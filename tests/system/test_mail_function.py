@@ -118,21 +118,25 @@ UNBREAKABLE = r"""mail('a@x.example', str_repeat('ä', 1500), "--b\n\n" . str_re
     'Content-Type: multipart/mixed; boundary=b')"""
 
 
-def run(directory, calls, *options):
+def run(directory, calls, *options, prefix=()):
     queue = directory / "queue"
     queue.mkdir(exist_ok=True)
-    done = subprocess.run(["php8.2", "-derror_reporting=-1", "-dpcre.jit=0", *options, directory / "runner.php", directory / "mail.php"],
+    done = subprocess.run([*prefix, "php8.2", "-derror_reporting=-1", "-dpcre.jit=0", *options, directory / "runner.php", directory / "mail.php"],
                           input=json.dumps(calls), capture_output=True, text=True, check=False,
                           env={**os.environ, "MAIL_QUEUE": str(queue), "MAIL_FROM": "www@a.example"})
     assert done.returncode == 0, done.stdout + done.stderr
     return {call: {**seen, "files": [bytes.fromhex(file) for file in seen["files"]]} for call, seen in json.loads(done.stdout).items()}
 
 
+def write_programs(directory):
+    (directory / "runner.php").write_text(RUNNER, "utf-8")
+    (directory / "mail.php").write_text(pathlib.Path(TOP, "services/php-cgi/mail.php.in").read_text("utf-8").replace("%%", "%"), "utf-8")
+
+
 @pytest.fixture(scope="module", name="results")
 def make_calls(tmp_path_factory):
     directory = tmp_path_factory.mktemp("mail")
-    (directory / "runner.php").write_text(RUNNER, "utf-8")
-    (directory / "mail.php").write_text(pathlib.Path(TOP, "services/php-cgi/mail.php.in").read_text("utf-8").replace("%%", "%"), "utf-8")
+    write_programs(directory)
     return (run(directory, CALLS, f'-dsendmail_path="cat >{directory}/queue/message #"'),
             run(directory, [*CALLS, *RECIPIENTS, UNBREAKABLE], "-ddisable_functions=mail"))
 
@@ -185,3 +189,13 @@ def test_a_line_without_a_blank_is_broken_between_two_characters(results):
     assert max(map(len, text.split(b"\n"))) <= 998
     assert (text.decode().count("ä"), text.decode().count("€")) == (1500, 1500)
     assert shown(parse(text), "subject") == ["ä" * 1500] and len(parse(text).get_payload()) == 1
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount")
+def test_a_message_that_does_not_fit_is_sent_to_nobody(tmp_path):
+    """As at a site's quota: the first recipient's file fits, the second does not."""
+    write_programs(tmp_path)
+    call = "mail('a@x.example, b@x.example', 's', str_repeat(\"text\\n\", 8000))"
+    small = ["unshare", "--mount", "sh", "-ec", 'mount -t tmpfs -o size=64k tmpfs "$MAIL_QUEUE"; exec "$@"', "sh"]
+    seen = run(tmp_path, [call], "-ddisable_functions=mail", prefix=small)[call]
+    assert (seen["result"], seen["files"]) == (False, []) and "quota" in seen["said"][0]
