@@ -61,9 +61,9 @@ class Server(Databases):
         self.start(log, "nsenter", "-t", str(self.processes[0].pid), "-m", "-n", *command)
         return self.processes[-1]
 
-    def start_server(self, *options):
+    def start_server(self):
         self.server = self.spawn("server", BINARY, "worker", "database", "serve", "none", str(self.place), str(self.where / "settings"),
-                                 "--innodb-buffer-pool-size=32M", *options)
+                                 "--innodb-buffer-pool-size=32M", "--connect-timeout=600")
         wait_for("the server", lambda: self.as_root("SELECT 1") == "1")
 
     def start_worker(self, verb):
