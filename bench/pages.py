@@ -106,7 +106,7 @@ def database_settings(temporary: str, share: str) -> str:
 
 def make_database(files: str, temporary: str) -> None:
     """The server's own tables, by the server of this machine, and an empty database."""
-    statements = "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='root';\n"
+    statements = "SET enforce_storage_engine = NULL;\nCREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='root';\n"
     for name in ("mysql_system_tables", "mysql_performance_tables", "mysql_system_tables_data", "maria_add_gis_sp_bootstrap"):
         with open(f"/usr/share/mysql/{name}.sql", encoding="utf-8") as file:
             statements += file.read()
