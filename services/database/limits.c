@@ -40,6 +40,11 @@ struct database_limits limits_of(const struct cluster *cluster, const struct clu
 	return limits;
 }
 
+const char *limits_site_name(const struct watched_site *site)
+{
+	return site->share ? site->share->name : site->name;
+}
+
 static uint64_t size_of(const struct watched_site *site)
 {
 	return site->table_bytes + site->program_bytes;
@@ -47,7 +52,7 @@ static uint64_t size_of(const struct watched_site *site)
 
 static uint64_t size_allowed(const struct watched_site *site)
 {
-	const bool given = site->share->database_limits.size_bytes != 0;
+	const bool given = site->share && site->share->database_limits.size_bytes != 0;
 
 	return MAX(site->limits.size_bytes, given ? 0 : site->allowance);
 }
@@ -246,7 +251,7 @@ static FILE *part(FILE *to, const char *subject)
 
 static void print_size(const struct server_view *view, const struct watched_site *site, FILE *to)
 {
-	const char *name = site->share->name;
+	const char *name = limits_site_name(site);
 	const uint64_t size = size_of(site), limit = site->limits.size_bytes;
 
 	if (size > size_allowed(site))
@@ -319,6 +324,6 @@ void limits_print_alarm(const struct server_view *view, FILE *to)
 		print_size(view, site, to);
 		for (enum excess excess = 0; excess < EXCESSES; excess++)
 			if (view->now_ms < site->excess_until_ms[excess])
-				print_excess(site, excess, part(to, site->share->name));
+				print_excess(site, excess, part(to, limits_site_name(site)));
 	}
 }

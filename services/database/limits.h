@@ -21,6 +21,7 @@
 #include "src/config/database.h"
 
 #define MIB	     (UINT64_C(1) << 20)
+#define WATCHED_MAX  1024 /* accounts are never removed */
 #define SESSIONS_MAX 4096 /* running events do not count for max-connections */
 
 /* Groups of privileges that a site can lose. */
@@ -41,7 +42,8 @@ enum excess {
 enum disk_state { DISK_WELL, DISK_LOW, DISK_FULL };
 
 struct watched_site {
-	const struct cluster_share *share;
+	const struct cluster_share
+		*share;		       /* NULL: an account that the cluster file does not name */
 	struct database_limits limits; /* with the defaults */
 	uint64_t allowance; /* replaces a smaller default size: the database is older than limits */
 
@@ -75,6 +77,7 @@ struct session {
 };
 
 struct server_view {
+	struct database_limits default_limits;
 	uint64_t now_ms;
 	enum disk_state disk;
 	uint64_t growth_when_low, free_bytes, undo_bytes, memory_bytes;
@@ -82,13 +85,16 @@ struct server_view {
 	bool no_temporary_tables;			 /* kept by limits_judge(), as the next */
 	uint64_t flood_until_ms;
 	size_t site_count, session_count;
-	struct watched_site site[CLUSTER_SHARES_MAX];
+	struct watched_site site[WATCHED_MAX];
 	struct session session[SESSIONS_MAX];
 };
 
 /* The site's keys, with defaults for a data node of these sizes. */
 struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
 				 uint64_t disk_bytes, uint64_t memory_bytes);
+
+/* The name of the site, or else of the account. */
+const char *limits_site_name(const struct watched_site *site);
 
 /* Whether the verdicts depend on the sessions' threads and memory. `idle_bytes`: the server's memory
  * without sessions. */

@@ -14,7 +14,8 @@
 #define ACCOUNTS                                                                                \
 	"SELECT 'account', User, Insert_priv = 'Y', Alter_priv = 'Y', Create_tmp_table_priv = " \
 	"'Y', COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "      \
-	"mysql.global_priv USING (Host, User) WHERE Host = '%'//\n"                             \
+	"mysql.global_priv USING (Host, User) WHERE Host = '%' AND REPLACE(Db, '\\\\', '') = "  \
+	"User//\n"                                                                              \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
 	"LENGTH(comment) + 1024), 0 FROM mysql.proc GROUP BY db//\n"                            \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + 1024), SUM(status = 'ENABLED') FROM "    \
@@ -39,6 +40,20 @@ static struct watched_site *site_called(struct server_view *view, const char *na
 	return NULL;
 }
 
+/* A site that was removed, or has lost `database = yes`, still has its password and its events. */
+static struct watched_site *site_of_account(struct server_view *view, const char *name)
+{
+	struct watched_site *site = site_called(view, name);
+	const size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-");
+
+	if (site || view->site_count == WATCHED_MAX || name[length] || length >= sizeof(site->name))
+		return site;
+	site = &view->site[view->site_count++];
+	*site = (struct watched_site){.limits = view->default_limits};
+	memcpy(site->name, name, length);
+	return site;
+}
+
 static void read_account(struct server_view *view, const char *line, bool found[])
 {
 	char name[LINE_BYTES];
@@ -48,7 +63,7 @@ static void read_account(struct server_view *view, const char *line, bool found[
 
 	if (sscanf(line, "account %255s %u %u %u %u", name, &grow, &alter, &temporary, &count) ==
 		    5 &&
-	    (site = site_called(view, name))) {
+	    (site = site_of_account(view, name))) {
 		site->granted = grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY;
 		site->granted_connections = count;
 		found[site - view->site] = true;
@@ -61,7 +76,7 @@ static void read_account(struct server_view *view, const char *line, bool found[
 
 int survey_accounts(struct client *client, int stop, struct server_view *view)
 {
-	bool found[CLUSTER_SHARES_MAX] = {false};
+	bool found[WATCHED_MAX] = {false};
 	char line[LINE_BYTES];
 	int answered = 1;
 
@@ -69,7 +84,7 @@ int survey_accounts(struct client *client, int stop, struct server_view *view)
 	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		site->program_bytes = site->events = 0;
-		if (!*site->name)
+		if (!*site->name && site->share)
 			answered = name_ask(client, site->share->name, true, stop, site->name);
 	}
 	fputs("DELIMITER //\n" ACCOUNTS, client->to);

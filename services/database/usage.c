@@ -144,7 +144,7 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 			continue;
 		site->allowance = doubled;
 		if (file)
-			fprintf(file, "%s %" PRIu64 "\n", site->share->name, doubled);
+			fprintf(file, "%s %" PRIu64 "\n", limits_site_name(site), doubled);
 	}
 	if (!file || fflush(file) != 0 || fsync(fileno(file)) < 0 || rename(draft, path) < 0)
 		log_warn("write %s", path);
@@ -154,7 +154,7 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 
 void usage_load_allowances(const char *directory, struct server_view *view)
 {
-	char path[PATH_MAX], name[NAME_BYTES];
+	char path[PATH_MAX], name[DATABASE_NAME_BYTES];
 	uint64_t bytes;
 
 	snprintf(path, sizeof(path), "%s/allowances", directory);
@@ -165,9 +165,9 @@ void usage_load_allowances(const char *directory, struct server_view *view)
 		grant_allowances(directory, view, path);
 		return;
 	}
-	while (fscanf(file, "%31s %" SCNu64, name, &bytes) == 2)
+	while (fscanf(file, "%32s %" SCNu64, name, &bytes) == 2)
 		for (size_t i = 0; i < view->site_count; i++)
-			if (strcmp(view->site[i].share->name, name) == 0)
+			if (strcmp(limits_site_name(&view->site[i]), name) == 0)
 				view->site[i].allowance = bytes;
 	fclose(file);
 }

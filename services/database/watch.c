@@ -41,7 +41,7 @@ struct watcher {
 	struct server_view view;
 	uint64_t accounts_ms;		     /* when they were last read */
 	uint64_t ibtmp_bytes, program_bytes; /* at the last look */
-	int nice[CLUSTER_SHARES_MAX];	     /* likewise */
+	int nice[WATCHED_MAX];		     /* likewise */
 	uint64_t idle_bytes;		     /* the least memory that the server has had */
 	bool has_allowances;
 	char alarm[ALARM_BYTES];
@@ -139,7 +139,7 @@ static int read_accounts(struct watcher *w)
 	bool due = programs != w->program_bytes || w->view.now_ms - w->accounts_ms >= ACCOUNTS_MS;
 
 	for (size_t i = 0; i < w->view.site_count; i++)
-		due |= !*w->view.site[i].name;
+		due |= !*w->view.site[i].name && w->view.site[i].share;
 	if (!due)
 		return 1;
 	w->program_bytes = programs;
@@ -234,14 +234,16 @@ static int load_sites(struct watcher *w)
 		log_warn("measure %s and the memory", w->directory);
 		return -1;
 	}
+	const uint64_t size = (uint64_t)disk.f_blocks * disk.f_frsize,
+		       memory = (uint64_t)machine.totalram * machine.mem_unit;
+	w->view.default_limits =
+		limits_of(context.cluster, &(struct cluster_share){0}, size, memory);
 	for (size_t i = 0; i < context.cluster->share_count; i++) {
 		const struct cluster_share *share = &context.cluster->share[i];
 		if (share->database)
 			w->view.site[w->view.site_count++] = (struct watched_site){
 				.share = share,
-				.limits = limits_of(context.cluster, share,
-						    (uint64_t)disk.f_blocks * disk.f_frsize,
-						    (uint64_t)machine.totalram * machine.mem_unit)};
+				.limits = limits_of(context.cluster, share, size, memory)};
 	}
 	return 0;
 }

@@ -178,6 +178,17 @@ def test_a_site_gets_only_its_share_of_the_connections(server):
     assert "MAX_USER_CONNECTIONS 100" in server.ask(GOOD, "SHOW GRANTS")
 
 
+def test_the_account_of_a_removed_site_has_limits_too(server):
+    """Its owner still knows the password, and its events run."""
+    server.as_root(r"CREATE DATABASE gone_example; CREATE USER gone_example; GRANT ALL ON `gone\_example`.* TO gone_example")
+    large = server.inside(server.place / "files/gone_example/large.ibd")
+    large.touch()
+    os.truncate(large, 100 << 20)
+    server.await_alarm("gone_example is over database-size (80M) and cannot write")
+    assert server.as_root("SELECT Insert_priv FROM mysql.db WHERE User = 'gone_example'") == "N"
+    large.unlink()
+
+
 def test_connections_that_never_log_in_are_closed(server):
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(150)]
