@@ -127,6 +127,10 @@ static int show_access(const char *site, bool json)
 	if (name_published(site, name)) {
 		snprintf(variable[1], sizeof(variable[1]), "DB_NAME=%s", name);
 		snprintf(variable[2], sizeof(variable[2]), "DB_USER=%s", name);
+	} else {
+		log_warnx("%s: the server has not published the name yet: for a new database, ask "
+			  "again",
+			  site);
 	}
 	if (json)
 		json_open(&first, NULL, '{');
