@@ -56,16 +56,17 @@ def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path
         (tmp_path / "own").mkdir()
         assert certificate(s, "put", "b.example", *own_pair(tmp_path / "own", "b.example")).returncode == 0
         dns("clear-a", "www.a.example")
+        # From the start: an authority need not look again at a name that has once passed, and pebble now and then does not.
+        dns("set-servfail", "www.a.example.")
         dns("set-servfail", "gone.example.")
         change_cluster(s, top=lines, a="names = gone.example forbidden.example shop.example")
         assert s.ctl("reload").returncode == 0
-        await_names(s, "a.example", "www.a.example", "shop.example")
-        await_alarm(s, "a.example: the authority gave no certificate for forbidden.example, gone.example,")
+        await_names(s, "a.example", "shop.example")
+        await_alarm(s, "a.example: the authority gave no certificate for forbidden.example, gone.example, the log")
 
         path = pathlib.Path(s.config, "cluster.conf")
         path.write_text(path.read_text("utf-8").replace("gone.example forbidden.example ", ""), "utf-8")
         assert s.ctl("reload").returncode == 0
-        dns("set-servfail", "www.a.example.")
         good = plant(s, tmp_path / "due", 20, "a.example", "www.a.example", "shop.example")
         await_alarm(s, "a.example: the authority gave no certificate for www.a.example,")
         assert public_key(s) == good

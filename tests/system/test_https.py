@@ -127,7 +127,7 @@ def authority(s, directory, files, **config):
     settings = {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "certificate": files[0], "privateKey": files[1],
                 "httpPort": 80, "tlsPort": 443, **config}
     (directory / "pebble.json").write_text(json.dumps({"pebble": settings}), encoding="utf-8")
-    run = ["nsenter", "--net", f"--target={s.main_pid()}", "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"]
+    run = ["nsenter", "--net", f"--target={s.main_pid()}", "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"]
     names_ = ["pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "",
               "-dns01", "127.0.0.1:8053", "-management", "127.0.0.1:8055"]
     with open(directory / "pebble.log", "wb") as log, contextlib.ExitStack() as stack:
