@@ -3,13 +3,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -20,8 +21,10 @@
 #include "services/database/load_input.h"
 #include "src/base/log.h"
 #include "src/process/landlock.h"
+#include "src/process/restrict.h"
+#include "src/process/seccomp.h"
 
-#define COPIES	    "before-load" /* beside the server's data directory */
+#define COPIES	    ".before-load"
 #define COPY_KEPT_S ((time_t)7 * 86400)
 
 #define ASK_SERVER                                                                         \
@@ -77,10 +80,9 @@ static int ask_server(struct load *load)
 			  load->request->site);
 		return -1;
 	}
-	rest[strlen(rest) - 1] = '\0'; /* the final slash */
-	const char *slash = strrchr(rest + at, '/');
-	snprintf(load->copies, sizeof(load->copies), "%.*s/" COPIES,
-		 slash ? (int)(slash - rest - at) : 0, rest + at);
+	/* From /data/.database/files/ to /data: the agent, which runs this command on a node,
+	 * may only write in root's own directories. */
+	snprintf(load->copies, sizeof(load->copies), "%s/" COPIES, dirname(dirname(rest + at)));
 	if (mkdir(load->copies, 0700) == 0 || errno == EEXIST)
 		return 0;
 	log_warn("create %s", load->copies);
@@ -162,9 +164,21 @@ static int save_copy(struct load *load)
 
 /*
  * The filter has refused the client's commands. Should it ever read a file differently from the
- * client, --sandbox stops `system`, `source` and `tee`. The client also has no network for
- * `connect` and writes no file, where the kernel can do that.
+ * client, --sandbox stops `system`, `source` and `tee`, and this keeps `connect` off the network.
+ * With Landlock the client also writes no file. -1 with errno.
  */
+static int confine(void)
+{
+	const struct cage cage = {
+		.on = 1u << CAGE_FAMILIES, .family = {AF_UNIX}, .family_count = 1};
+	struct sock_filter filter[RESTRICT_MAX];
+
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+		return -1;
+	landlock_read_only();
+	return seccomp_put_on(filter, restrict_program(&cage, filter), false);
+}
+
 static _Noreturn void become_client(const struct load_request *request, int in, int messages)
 {
 	char place[PATH_MAX], user[128], password[128];
@@ -190,10 +204,7 @@ static _Noreturn void become_client(const struct load_request *request, int in, 
 	snprintf(user, sizeof(user), "--user=%s", request->database);
 	snprintf(password, sizeof(password), "MYSQL_PWD=%s", request->password);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-	unshare(CLONE_NEWNET);
-	landlock_read_only();
-	if (dup2(in, 0) == 0 && dup2(messages, 2) == 2)
+	if (confine() == 0 && dup2(in, 0) == 0 && dup2(messages, 2) == 2)
 		execve(CLIENT, (char *const *)(uintptr_t)argument,
 		       (char *const *)(uintptr_t)environment);
 	log_warn("run " CLIENT);

@@ -1,6 +1,7 @@
 """Dumps and loads with Debian's MariaDB: no site keeps another from its dump, and a load says what it has done."""
 
 import contextlib
+import errno
 import gzip
 import os
 import re
@@ -21,6 +22,7 @@ ROOT = ("mariadb", "--no-defaults", f"--socket={SOCKET}", "--default-character-s
 @pytest.fixture(scope="module", name="server")
 def one_server(tmp_path_factory):
     made = Databases(tmp_path_factory.mktemp("dumps"))
+    os.chown(made.where / "place", 804, 804)
     made.serve()
     try:
         made.tend("--portable-names")
@@ -58,8 +60,10 @@ def empty_databases(server):
 
 
 def load(server, sql, *words):
-    done = subprocess.run([*inside(server), BINARY, "database", "load", A, *words], env=server.environment, capture_output=True,
-                          input=sql.encode() if isinstance(sql, str) else sql, timeout=120, check=False)
+    """As on a node: the agent's root cannot write where the server's user owns the directory."""
+    agent = ["unshare", "--net", "setpriv", "--bounding-set=-all,+kill,+dac_read_search"]
+    done = subprocess.run([*inside(server), *agent, BINARY, "database", "load", A, *words], env=server.environment,
+                          capture_output=True, input=sql.encode() if isinstance(sql, str) else sql, timeout=120, check=False)
     return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
@@ -160,6 +164,8 @@ def test_a_dump_runs_no_command_of_the_client(empty, tmp_path):
     for sql in (f"\\! touch {made}\n", f"system touch {made}\n", f"DO 1; tee {made};\nSELECT 1;\n", f"/*! \\T {made}\n*/ SELECT 1;",
                 f"source {script}\n", f"\\. {script}\n", hidden):
         assert load(empty, sql)[0] == 1, sql
+    connect = hidden.replace(f"\\! touch {made}", f"\\r {NAMES[A]} 127.0.0.1")
+    assert f"({errno.EAFNOSUPPORT})" in load(empty, connect)[2]
     assert not made.exists() and empty.ask(A, "SHOW TABLES") == ""
 
 
