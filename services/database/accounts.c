@@ -8,13 +8,15 @@
 #include "src/worker/worker.h"
 
 /* The server writes its open tables to both disks when it stops, and the next server waits for
- * that. */
-#define CLOSE                                                                               \
-	"FLUSH TABLES mysql.global_priv, mysql.db, mysql.tables_priv, mysql.columns_priv, " \
-	"mysql.procs_priv, mysql.proxies_priv, mysql.roles_mapping, mysql.servers, "        \
-	"mysql.event, mysql.plugin, mysql.func, mysql.time_zone, mysql.time_zone_name, "    \
-	"mysql.time_zone_leap_second, mysql.time_zone_transition, "                         \
-	"mysql.time_zone_transition_type;\n"
+ * that. The time zones are locked while they are loaded: nobody may wait for that here. */
+#define CLOSE                                                                                  \
+	"FLUSH TABLES mysql.global_priv, mysql.db, mysql.tables_priv, mysql.columns_priv, "    \
+	"mysql.procs_priv, mysql.proxies_priv, mysql.roles_mapping, mysql.servers, "           \
+	"mysql.event, mysql.plugin, mysql.func;\n"                                             \
+	"DELIMITER //\nBEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; " \
+	"SET STATEMENT lock_wait_timeout = 0 FOR FLUSH TABLES mysql.time_zone, "               \
+	"mysql.time_zone_name, mysql.time_zone_leap_second, mysql.time_zone_transition, "      \
+	"mysql.time_zone_transition_type; END//\nDELIMITER ;\n"
 
 void accounts_print_scope(FILE *to, const char *name)
 {

@@ -66,6 +66,21 @@ def test_a_name_survives_a_server_of_the_earlier_release(upgraded):
     wait_for("its name", lambda: name_file(upgraded, NEW).read_text() == "wiki_example\n")
 
 
+def test_a_new_site_does_not_wait_for_the_time_zones(upgraded):
+    """Their tables are locked while they are loaded, which takes a minute on an emulated machine."""
+    (upgraded.shares / "late.example").mkdir()
+    upgraded.start("loader", "nsenter", "-t", str(upgraded.processes[0].pid), "-m", "mariadb", "--no-defaults", f"--socket={SOCKET}", "-e",
+                   "LOCK TABLES mysql.time_zone WRITE; DO SLEEP(600)")
+    loader = upgraded.processes.pop()
+    try:
+        wait_for("the lock", lambda: "User sleep" in upgraded.as_root("SHOW PROCESSLIST"))
+        restart_tend(upgraded, "--portable-names", SOCKET, str(upgraded.shares), "late.example")
+        wait_for("its name", name_file(upgraded, "late.example").exists)
+    finally:
+        loader.kill()
+        loader.wait()
+
+
 def test_pages_learn_the_name_once(upgraded, tmp_path):
     """A php node may start before the database is created. The site can change the file, but gets neither another name nor restarts by it."""
     environment = pathlib.Path(f"/proc/{upgraded.processes[0].pid}/root/run/database-names", NEW)
