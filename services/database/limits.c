@@ -11,6 +11,7 @@
 #define CONNECTIONS_SPARE   10 /* beyond one for each PHP worker: tasks, and `database load` */
 #define TIME_DEFAULT_MS	    (10 * 60 * 1000)
 #define ALARM_MS	    60000 /* after the last excess */
+#define BUSY_TIMES	    4 /* database-cpus; fewer queries at once are an ordinary busy site */
 #define BUSY_ALARM_MS	    3000
 #define LONG_MS		    1000 /* of a statement or transaction that is no ordinary page's */
 #define LOGINS_MOST	    100	 /* at once; each holds one of the server's connections */
@@ -187,7 +188,7 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		note(view, site, EXCESS_EVENTS);
 	judge_memory(view, site, memory);
 	site->nice = nice_for(running, site->limits.cpus);
-	if (site->nice == 0 || site->busy_since_ms == 0)
+	if (running < BUSY_TIMES * site->limits.cpus || site->busy_since_ms == 0)
 		site->busy_since_ms = view->now_ms;
 	if (view->now_ms - site->busy_since_ms >= BUSY_ALARM_MS)
 		note(view, site, EXCESS_CPUS);

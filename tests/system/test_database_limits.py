@@ -39,6 +39,11 @@ prefer = data1
 """
 
 
+def was_killed(said):
+    """The client's words depend on whether a statement ran at that moment."""
+    return any(f"ERROR {number}" in said for number in (1927, 2006, 2013))
+
+
 class Server(Databases):
     """Its first process only holds the namespaces, so the server can be restarted."""
 
@@ -137,7 +142,7 @@ def test_one_huge_statement_is_stopped(server):
     """A site with a quota of 20M filled the disk, and the server crashed."""
     site = "rows.example"
     server.ask(site, "CREATE TABLE small SELECT 1 AS n; CREATE TABLE log (line MEDIUMBLOB)")
-    assert "Lost connection" in server.ask(site, "INSERT INTO log SELECT REPEAT('x', 1 << 18) FROM seq_1_to_9999 WHERE SLEEP(0.01) = 0")
+    assert was_killed(server.ask(site, "INSERT INTO log SELECT REPEAT('x', 1 << 18) FROM seq_1_to_9999 WHERE SLEEP(0.01) = 0"))
     server.await_alarm(f"{site} is over database-size (20M) and cannot write")
     assert "denied" in server.ask(site, "INSERT INTO small VALUES (2)")
     assert server.neighbour_writes()
@@ -164,7 +169,7 @@ def test_a_database_without_rows_has_a_size_too(server, site, statement):
     ("scratch.example", "CREATE TEMPORARY TABLE t SELECT REPEAT('x', 1 << 18) FROM seq_1_to_1000 WHERE SLEEP(0.01) = 0"),
 ], ids=["of a query", "undo records", "temporary table"])
 def test_temporary_data_is_limited(server, site, statement):
-    assert "Lost connection" in server.ask(site, statement)
+    assert was_killed(server.ask(site, statement))
     server.await_alarm(f"{site} went over database-size (16M) with temporary")
     assert server.neighbour_writes()
 
@@ -227,7 +232,7 @@ def test_a_site_cannot_take_the_memory_of_the_server(server):
 def test_a_site_cannot_lift_its_time_limit(server):
     page = server.spawn("page", *server.client("slow.example"), "--host=127.0.0.1", "--protocol=tcp",
                         "-e", "SET max_statement_time = 0; DO SLEEP(600)")
-    assert page.wait(60) == 1 and "Lost connection" in server.log("page")
+    assert page.wait(60) == 1 and was_killed(server.log("page"))
     server.await_alarm("slow.example went over database-time (2s)")
 
 
@@ -312,8 +317,7 @@ def fill(server, leave_mib=0):
 
 def test_a_sort_is_stopped_before_it_fills_the_disk(server):
     fill(server, 60)
-    assert "Lost connection" in server.ask("sort.example", "SELECT seq FROM seq_1_to_99999 WHERE seq % 20 OR SLEEP(0.002) = 0 "
-                                                           "ORDER BY REPEAT(MD5(seq), 32)")
+    assert was_killed(server.ask("sort.example", "SELECT seq FROM seq_1_to_99999 WHERE seq % 20 OR SLEEP(0.002) = 0 ORDER BY REPEAT(MD5(seq), 32)"))
     server.await_alarm("sort.example ran long statements while the disk ran out")
     assert server.neighbour_writes()
     server.inside(server.place / "files-of-a-site").unlink()
