@@ -13,30 +13,45 @@
  *            OCFS2 has room for; then, each time, another one of all space that is left
  *   hold     first opens the file that comes next; then tells what is in it, and closes it
  *   discard  writes a line into the file that comes next, and deletes it with no flush
+ *   block    begins a write into the file that comes next, from memory that never arrives: the
+ *            file stays locked, and whoever else writes to it waits in the kernel for ever
+ *   usage    sets the quota usage of the user that comes next to the bytes and files after that
+ *   opener   opens each file handle that a maker sends, below the directory that comes next
+ *   maker    makes and removes directories below the directory that comes next, and sends their
+ *            handles to the opener at the address after that
  *
  * Without arguments it is an emergency shell: the first one of a boot exits with 0, the next
  * with 1.
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <linux/kexec.h>
+#include <linux/userfaultfd.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/ptrace.h>
+#include <sys/quota.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/user.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
-#define BLOCK	     ((off_t)4096)
-#define INODE_PIECES 243
+#define BLOCK	      ((off_t)4096)
+#define INODE_PIECES  243
+#define HANDLES_PORT  7900
+#define HANDLE_ROUNDS 100
 
 #define PLACE "/mnt/stuck"
 
@@ -249,6 +264,134 @@ static void break_init(void)
 		die("break process 1");
 }
 
+static void must(int ok, const char *what)
+{
+	if (ok)
+		return;
+	printf("FAILED %s: %s\n", what, strerror(errno));
+	exit(1);
+}
+
+static void block(const char *path)
+{
+	struct uffdio_api api = {.api = UFFD_API};
+	char *page = mmap(NULL, BLOCK, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	struct uffdio_register missing = {.range = {(unsigned long)page, BLOCK},
+					  .mode = UFFDIO_REGISTER_MODE_MISSING};
+	const int faults = (int)syscall(SYS_userfaultfd, 0), fd = open(path, O_WRONLY);
+
+	must(fd >= 0, path);
+	must(faults >= 0 && ioctl(faults, (int)UFFDIO_API, &api) == 0 &&
+		     ioctl(faults, (int)UFFDIO_REGISTER, &missing) == 0,
+	     "userfaultfd");
+	printf("blocking\n");
+	must(write(fd, page, BLOCK) < 0 && errno == EINTR, "the write has ended");
+}
+
+static void set_usage(char **words)
+{
+	struct dqblk usage = {.dqb_curspace = (unsigned long)atol(words[1]),
+			      .dqb_curinodes = (unsigned long)atol(words[2]),
+			      .dqb_valid = QIF_USAGE};
+
+	must(quotactl(QCMD(Q_SETQUOTA, USRQUOTA), "/dev/drbd0", atoi(words[0]), (char *)&usage) ==
+		     0,
+	     "quotactl");
+	printf("set\n");
+}
+
+union handle {
+	struct file_handle head;
+	char bytes[sizeof(struct file_handle) + MAX_HANDLE_SZ];
+};
+
+/* Answers each handle with the errno of opening it, or 0. */
+static void opener(const char *directory)
+{
+	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(HANDLES_PORT)};
+	const int listener = socket(AF_INET, SOCK_STREAM, 0);
+	union handle handle;
+
+	must(bind(listener, (const struct sockaddr *)&any, sizeof(any)) == 0 &&
+		     listen(listener, 1) == 0,
+	     "listen");
+	printf("listening\n");
+	const int peer = accept(listener, NULL, NULL), mount = open(directory, O_RDONLY);
+	while (recv(peer, &handle, sizeof(handle), MSG_WAITALL) == sizeof(handle)) {
+		const int fd = open_by_handle_at(mount, &handle.head, O_RDONLY);
+		const char answer = fd < 0 ? (char)errno : 0;
+		if (fd >= 0)
+			close(fd);
+		must(write(peer, &answer, 1) == 1, "answer");
+	}
+	close(mount);
+	close(peer);
+	close(listener);
+}
+
+static void ask_to_open(int peer, const union handle *handle)
+{
+	must(write(peer, handle, sizeof(*handle)) == sizeof(*handle), "send");
+}
+
+/* Whether it was opened; if not, then because it is gone. */
+static int was_opened(int peer)
+{
+	char answer;
+
+	must(read(peer, &answer, 1) == 1, "receive");
+	errno = answer;
+	must(answer == 0 || answer == ESTALE || answer == ENOENT, "open on the other node");
+	return answer == 0;
+}
+
+static long now_us(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+/* Two levels, so that the other node has to look for the parent as well. */
+static void maker(const char *directory, const char *address)
+{
+	const struct sockaddr_in to = {.sin_family = AF_INET,
+				       .sin_port = htons(HANDLES_PORT),
+				       .sin_addr.s_addr = inet_addr(address)};
+	const int peer = socket(AF_INET, SOCK_STREAM, 0);
+	int mount_id, won = 0;
+	long opening_us = 0;
+
+	must(connect(peer, (const struct sockaddr *)&to, sizeof(to)) == 0, "connect");
+	must(chdir(directory) == 0, directory);
+	for (int round = 0; round < HANDLE_ROUNDS; round++) {
+		union handle handle = {.head.handle_bytes = MAX_HANDLE_SZ};
+		must(mkdir("above", 0700) == 0 && mkdir("above/below", 0700) == 0 &&
+			     name_to_handle_at(AT_FDCWD, "above/below", &handle.head, &mount_id,
+					       0) == 0,
+		     "make");
+		ask_to_open(peer, &handle);
+		const int races = round % 4 != 0;
+		const long asked_us = now_us();
+		if (races) {
+			/* From at once to about when the other node is done. */
+			usleep((useconds_t)(opening_us * (round % 11) / 10));
+		} else {
+			must(was_opened(peer), "open what exists");
+			opening_us = now_us() - asked_us;
+		}
+		must(rmdir("above/below") == 0 && rmdir("above") == 0, "remove");
+		won += races && was_opened(peer);
+		ask_to_open(peer, &handle);
+		was_opened(peer);
+		if (round % 10 == 0)
+			printf("round %d\n", round);
+	}
+	must(chdir("/") == 0 && close(peer) == 0, "end");
+	printf("ended: %d rounds, %d opened before their removal\n", HANDLE_ROUNDS, won);
+}
+
 int main(int argc, char **argv)
 {
 	sigset_t set;
@@ -278,5 +421,13 @@ int main(int argc, char **argv)
 			hold(argv[2]);
 		else if (strcmp(argv[1], "discard") == 0 && argc > 2)
 			discard(argv[2]);
+		else if (strcmp(argv[1], "block") == 0 && argc > 2)
+			block(argv[2]);
+		else if (strcmp(argv[1], "usage") == 0 && argc > 4)
+			set_usage(argv + 2);
+		else if (strcmp(argv[1], "opener") == 0 && argc > 2)
+			opener(argv[2]);
+		else if (strcmp(argv[1], "maker") == 0 && argc > 3)
+			maker(argv[2], argv[3]);
 	}
 }
