@@ -7,6 +7,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "services/database/limits.h"
 #include "services/lighttpd/rules.h"
 #include "services/lighttpd/site.h"
 #include "src/config/database.h"
@@ -262,6 +263,13 @@ static bool read_write_wait(const struct expander *e, struct value *value)
 	       add(e, value, "SHARE_WRITE=wait");
 }
 
+/* One more than the server allows the site, so that a page gets the server's own error. */
+static bool read_database_sockets(const struct expander *e, struct value *value)
+{
+	return add_number(e, value,
+			  limits_of(e->scope->cluster, value->share, 0, 0).connections + 1);
+}
+
 static bool read_cpu(const struct expander *e, struct value *value)
 {
 	const uint32_t percent = value->share->cpu_percent;
@@ -487,6 +495,7 @@ static const struct variable {
 	{"share.memory", SHARE, BYTES, .at = AT(memory_bytes)},
 	{"share.total-memory", SHARE, VALUE, .read = read_total_memory},
 	{"share.write-wait", SHARE, LIST, .read = read_write_wait},
+	{"share.database-sockets", SHARE, VALUE, .read = read_database_sockets},
 	{"share.cpu", SHARE, VALUE, .read = read_cpu},
 	{"share.processes", SHARE, NUMBER, .at = AT(processes)},
 	{"share.upload", SHARE, BYTES, .at = AT(upload_bytes)},

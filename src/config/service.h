@@ -157,6 +157,7 @@ enum cage_bit {
 	CAGE_TCP_BIND,
 	CAGE_TCP_CONNECT,
 	CAGE_DENY_PORTS,
+	CAGE_TCP_CONNECTIONS,
 	CAGE_FAMILIES,
 	CAGE_NAMESPACES,
 	CAGE_PERSONALITY,
@@ -198,6 +199,7 @@ struct cage {
 	struct words paths[CAGE_ACCESSES];	/* Landlock */
 	struct words bind_ports, connect_ports; /* numbers: the only ones for its TCP sockets */
 	struct words denied_ports;		/* for no socket of its, TCP or UDP */
+	uint32_t counted_port, connections_max; /* so many at once to that port */
 	uint8_t family[CAGE_FAMILIES_MAX];	/* AF_…: what socket(2) may be asked for */
 	size_t family_count;
 	uint32_t namespaces;  /* CLONE_NEW… that clone, unshare and setns may have */

@@ -545,6 +545,8 @@ const struct key service_keys[] = {
 	{"deny-ports", "ports that it may neither connect to nor send to; default none",
 	 SOME | LISTS | NONE, .at = DEF(cage.denied_ports), .each = key_port,
 	 .most = CAGE_PORTS_MAX, .cage = 1u << CAGE_DENY_PORTS},
+	{"tcp-connections", "PORT COUNT: at most so many open connections to that port", SOME,
+	 .service = key_tcp_connections, .cage = 1u << CAGE_TCP_CONNECTIONS},
 	{"address-families", "AF_UNIX, AF_INET … of sockets that it may make; none; default any",
 	 SOME | NONE, .service = key_address_families, .cage = 1u << CAGE_FAMILIES},
 	{"namespaces", "kinds that it may make and enter: mount, pid, net …; none; default any",

@@ -19,6 +19,22 @@ static bool set_bits(const struct place *place, const struct words *words,
 	return true;
 }
 
+bool key_tcp_connections(struct service_reader *reader, const struct place *place,
+			 const struct words *words, void *field)
+{
+	int64_t port, count;
+
+	(void)field;
+	if (words->count != 2)
+		return place_wrong(place, "found %zu words, expected PORT COUNT", words->count);
+	if (!value_number(place, words->word[0], 1, UINT16_MAX, &port) ||
+	    !value_number(place, words->word[1], 1, UINT16_MAX, &count))
+		return false;
+	reader->draft->def.cage.counted_port = (uint32_t)port;
+	reader->draft->def.cage.connections_max = (uint32_t)count;
+	return true;
+}
+
 bool key_proc_subset(struct service_reader *reader, const struct place *place,
 		     const struct words *words, void *field)
 {

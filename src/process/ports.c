@@ -4,12 +4,15 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "src/node/bpf.h"
 
-#define PER_PORT  3
-#define INSNS_MAX (2 * CAGE_PORTS_MAX * PER_PORT + 7)
+#define PER_PORT       3
+#define MAP_CALL_INSNS 9
+#define INSNS_MAX      (2 * CAGE_PORTS_MAX * PER_PORT + 32)
 
 enum { CONTEXT = BPF_REG_1, PORT = BPF_REG_2, TYPE = BPF_REG_3 };
 
@@ -39,6 +42,59 @@ static void add_ports(struct program *program, const struct words *ports, bool a
 	}
 }
 
+/* Calls a helper with `map`, and with the socket's cookie as key and as value. It takes
+ * MAP_CALL_INSNS instructions. */
+static void add_map_call(struct program *program, int map, int helper)
+{
+	const uint8_t move = BPF_ALU64 | BPF_MOV;
+
+	add(program, BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_socket_cookie));
+	add(program, BPF_INSN(BPF_STX | BPF_MEM | BPF_DW, BPF_REG_10, BPF_REG_0, -8, 0));
+	add(program, BPF_INSN(BPF_LD | BPF_DW | BPF_IMM, BPF_REG_1, BPF_PSEUDO_MAP_FD, 0, map));
+	add(program, BPF_INSN(0, 0, 0, 0, 0));
+	add(program, BPF_INSN(move | BPF_X, BPF_REG_2, BPF_REG_10, 0, 0));
+	add(program, BPF_INSN(BPF_ALU64 | BPF_ADD | BPF_K, BPF_REG_2, 0, 0, -8));
+	add(program, BPF_INSN(move | BPF_X, BPF_REG_3, BPF_REG_2, 0, 0));
+	add(program, BPF_INSN(move | BPF_K, BPF_REG_4, 0, 0, BPF_ANY));
+	add(program, BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, helper));
+}
+
+/*
+ * `tcp-connections`: the open sockets are the keys of a map that has room for just so many. This
+ * makes the map, and attaches the program that removes a socket when it is closed. -1 with errno.
+ */
+static int count_connections(struct program *program, uint32_t most, int cgroup_fd)
+{
+	union bpf_attr create;
+
+	memset(&create, 0, sizeof(create));
+	create.map_type = BPF_MAP_TYPE_HASH;
+	create.key_size = create.value_size = sizeof(uint64_t);
+	create.max_entries = most;
+	create.map_flags = BPF_F_NO_PREALLOC;
+	const int map = bpf_call(BPF_MAP_CREATE, &create);
+	if (map < 0)
+		return -1;
+	program->used = 0;
+	add_map_call(program, map, BPF_FUNC_map_delete_elem);
+	add_return(program, true);
+	if (bpf_confine(cgroup_fd, BPF_PROG_TYPE_CGROUP_SOCK, BPF_CGROUP_INET_SOCK_RELEASE,
+			program->insn, program->used) == 0)
+		return map;
+	close(map);
+	return -1;
+}
+
+/* The end of a program that allows the rest: a socket for that port needs room in the map. */
+static void add_count(struct program *program, uint32_t port, int map)
+{
+	add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, PORT, 0, MAP_CALL_INSNS + 3,
+			      htons((uint16_t)port)));
+	add_map_call(program, map, BPF_FUNC_map_update_elem);
+	add(program, BPF_INSN(BPF_JMP | BPF_JEQ | BPF_K, BPF_REG_0, 0, 2, 0));
+	add_return(program, false);
+}
+
 /* Any socket is refused those of `deny`; a TCP one, if `only` is not NULL, all but those. */
 static void write_program(struct program *program, const struct words *deny,
 			  const struct words *only)
@@ -55,7 +111,6 @@ static void write_program(struct program *program, const struct words *deny,
 		add_ports(program, only, true);
 		add_return(program, false);
 	}
-	add_return(program, true);
 }
 
 int ports_attach(const struct cage *cage, int cgroup_fd)
@@ -63,7 +118,8 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 	static const struct words none;
 	static struct program program;
 	const bool deny = cage->on >> CAGE_DENY_PORTS & 1, bind = cage->on >> CAGE_TCP_BIND & 1,
-		   connect = cage->on >> CAGE_TCP_CONNECT & 1;
+		   connect = cage->on >> CAGE_TCP_CONNECT & 1,
+		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1;
 	const struct words *denied = deny ? &cage->denied_ports : &none;
 	const struct {
 		uint32_t type;
@@ -72,9 +128,9 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 	} rule[] = {
 		{BPF_CGROUP_INET4_BIND, bind, &none, &cage->bind_ports},
 		{BPF_CGROUP_INET6_BIND, bind, &none, &cage->bind_ports},
-		{BPF_CGROUP_INET4_CONNECT, connect || deny, denied,
+		{BPF_CGROUP_INET4_CONNECT, connect || deny || counts, denied,
 		 connect ? &cage->connect_ports : NULL},
-		{BPF_CGROUP_INET6_CONNECT, connect || deny, denied,
+		{BPF_CGROUP_INET6_CONNECT, connect || deny || counts, denied,
 		 connect ? &cage->connect_ports : NULL},
 		/* Datagrams need no connect(2). */
 		{BPF_CGROUP_UDP4_SENDMSG, deny, denied, NULL},
@@ -85,13 +141,23 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 		errno = EOPNOTSUPP;
 		return -1;
 	}
+	/* Without the count, the other rules are still wanted. */
+	const int map = counts ? count_connections(&program, cage->connections_max, cgroup_fd) : -1;
+	int error = counts && map < 0 ? errno : 0;
 	for (size_t i = 0; i < sizeof(rule) / sizeof(rule[0]); i++) {
 		if (!rule[i].wanted)
 			continue;
 		write_program(&program, rule[i].deny, rule[i].only);
+		if (map >= 0 && (rule[i].type == BPF_CGROUP_INET4_CONNECT ||
+				 rule[i].type == BPF_CGROUP_INET6_CONNECT))
+			add_count(&program, cage->counted_port, map);
+		add_return(&program, true);
 		if (bpf_confine(cgroup_fd, BPF_PROG_TYPE_CGROUP_SOCK_ADDR, rule[i].type,
 				program.insn, program.used) < 0)
-			return -1;
+			error = errno;
 	}
-	return 0;
+	if (map >= 0)
+		close(map);
+	errno = error;
+	return error ? -1 : 0;
 }
