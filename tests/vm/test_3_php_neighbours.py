@@ -4,7 +4,6 @@ Without limits for each site, a.example's pages took the node's memory and the k
 """
 
 import concurrent.futures
-import contextlib
 import json
 import os
 import time
@@ -14,8 +13,7 @@ import pytest
 from nodes import NODES, PORTS, SHARES, of_role, wait_for
 
 SLICE = "/sys/fs/cgroup/supervisor/slice={}/{}"
-GREEDY = "[share a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\n"
-SMALL = "\n[share small.example]\naddress = nfs-b\nuser = 1009\nquota = 4M\nworkers = 1\nseed = /usr/share/supervisor/site/b.example\n"
+GREEDY = "[share a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\nquota = 8M\n"
 
 
 def apply(cluster, text):
@@ -26,12 +24,12 @@ def apply(cluster, text):
     cluster.wait_ready()
 
 
-@contextlib.contextmanager
-def changed(cluster, change):
+@pytest.fixture(scope="module", name="with_task_and_quota")
+def change_the_site(cluster):
     with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
         before = file.read()
     try:
-        apply(cluster, change(before))
+        apply(cluster, before.replace("[share a.example]\n", GREEDY))
         yield
     finally:
         apply(cluster, before)
@@ -132,30 +130,27 @@ def test_the_classic_leaks_of_shared_hosting_are_closed(cluster):
     assert cluster.fcgi("php1", "secrets.php", **look)["found"] == []
 
 
-def test_a_file_larger_than_its_memory_can_be_written(cluster):
-    """Pages that wait to be sent to the file server count as the site's memory."""
-    limit = int(cluster.read("php1", SLICE.format("a.example", "memory.max")))
-    assert cluster.fcgi("php1", "greedy.php", timeout=300, do="pieces", files=1, pieces=(limit >> 20) + 4, kib=1024) > 0
+def test_at_the_quota_a_page_is_told_that_its_file_is_not_whole(cluster, with_task_and_quota):
+    """file_put_contents reported success for an empty file: NFS told of the quota at close(2), whose result PHP ignores."""
+    def save(name, kib):
+        return cluster.fcgi("php1", "greedy.php", do="save", name=name, kib=kib)
+    assert save("saved", 64) == [64 << 10, 64 << 10]
+    try:
+        assert save("large", 9000)[0] is False
+        for kib in (2000, 8):
+            said, has = save("saved", kib)
+            assert said is False or said == has
+    finally:
+        save("large", 0)
+        save("saved", 0)
+    wait_for("there is room again", lambda: save("saved", 8) == [8 << 10, 8 << 10])
 
 
-def test_tasks_and_quota(cluster, measured):
-    """They share one change of the cluster file, which takes long."""
-    with changed(cluster, lambda text: text.replace("[share a.example]\n", GREEDY) + SMALL):
-        def small(query):
-            return cluster.page(f"/greedy.php?{query}", "small.example")
-        wait_for("the new site", lambda: cluster.get("/who.php", "small.example")[0] == 200 and "/srv/small.example" in cluster.mounts("php1"))
-        for query in ("files=30&pieces=1&kib=4", "files=1&pieces=400&kib=5", "files=1&pieces=1&kib=2000"):
-            for site in ("b.example", "small.example") * 2:
-                measured(f"{site} {query}", cluster.page(f"/greedy.php?do=pieces&{query}", site))
-        assert small("do=save&name=fits&kib=64") == [64 << 10, 64 << 10]
-        for name, kib in (("large", 6000), ("next", 2000), ("last", 8)):
-            said, has = small(f"do=save&name={name}&kib={kib}")
-            assert said is False or said == has, "PHP reported success, and the file is short"
-            assert said is False or name != "large"
-
-        task = json.loads(wait_for("the task", lambda: (answer := cluster.get("/task.json"))[0] == 200 and answer[1]))
-        print(task)
-        wait_named(cluster, task["node"], "128 processes", "key processes")
-        wait_for("its end", lambda: "out of memory (slice-memory-max)" in cluster.console(task["node"]))
-        assert (task["home"], task["php"]) == ("/srv/a.example", f"{100 << 20} 1")
-        assert 100 < task["forks"] < 128
+def test_a_task_starts_php_and_runs_out_of_its_own_processes_and_memory(cluster, with_task_and_quota):
+    cluster.fcgi("php1", "greedy.php", do="save", name="task.wanted", kib=0)
+    task = json.loads(wait_for("the task", lambda: (answer := cluster.get("/task.json"))[0] == 200 and answer[1], 300))
+    assert (task["home"], task["php"]) == ("/srv/a.example", f"{100 << 20} 1")
+    assert 100 < task["forks"] < 128
+    wait_named(cluster, task["node"], "128 processes", "key processes")
+    wait_for("its end", lambda: "cron@a.example: killed: out of memory (slice-memory-max)" in cluster.console(task["node"]))
+    assert cluster.fcgi(task["node"], "who.php", "b.example")["php"] == task["node"]

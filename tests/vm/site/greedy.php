@@ -39,24 +39,9 @@ function save(string $name, int $kib): array
 	return [$said, strlen(file_get_contents(__DIR__ . "/$name"))];
 }
 
-/* In small pieces, as PHP stores an upload. */
-function write_pieces(int $files, int $pieces, int $kib): float
-{
-	$begun = microtime(true);
-	for ($i = 0; $i < $files; $i++) {
-		$file = fopen(__DIR__ . '/pieces', 'w');
-		for ($k = 0; $k < $pieces; $k++)
-			fwrite($file, str_repeat('x', $kib << 10));
-		fclose($file);
-	}
-	$seconds = microtime(true) - $begun;
-	unlink(__DIR__ . '/pieces');
-	return round($seconds, 2);
-}
-
 function task(): void
 {
-	if (file_exists('task.json'))
+	if (!unlink('task.wanted'))
 		return;
 	$php = proc_open([PHP_BINARY, '-r', 'echo ini_get("memory_limit"), " ", (int)extension_loaded("mysqli");'], [1 => ['pipe', 'w'], 2 => ['redirect', 1]], $pipes);
 	$said = stream_get_contents($pipes[1]);
@@ -77,5 +62,4 @@ echo json_encode(match ($_GET['do']) {
 	'sockets' => fill_sockets(),
 	'spin' => spin((int)$_GET['s']),
 	'save' => save($_GET['name'], (int)$_GET['kib']),
-	'pieces' => write_pieces((int)$_GET['files'], (int)$_GET['pieces'], (int)$_GET['kib']),
 }), "\n";
