@@ -40,7 +40,7 @@ struct sites {
 /* The number after `label` in a file of a cgroup; "": the first one. 0 for "max" and no file. */
 static uint64_t read_number(int cgroup, const char *file, const char *label)
 {
-	char text[1024] = "\n";
+	char text[4096] = "\n";
 
 	small_file_read(cgroup, file, text + 1, sizeof(text) - 1);
 	const char *at = strstr(text, label);
@@ -82,8 +82,8 @@ static struct usage_sample read_slice(int slice)
 		.memory_max_bytes = read_number(slice, "memory.max", ""),
 		.out_of_memory = read_number(slice, "memory.events.local", "\noom "),
 		.memory_reclaims = read_number(slice, "memory.events.local", "\nmax "),
-		.memory_stall_pct =
-			(unsigned)read_number(slice, "memory.pressure", "\nfull avg10="),
+		.reread_bytes = read_number(slice, "memory.stat", "\nworkingset_refault_file ") *
+				(uint64_t)getpagesize(),
 		.cpu_us = read_number(slice, "cpu.stat", "\nusage_usec "),
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),

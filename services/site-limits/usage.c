@@ -6,12 +6,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STALL_PCT 25 /* a site that waits for memory this much is slow because of its limit */
-#define BUSY_PCT  80 /* of the processor time that it may have */
+#define BUSY_PCT 80 /* of the processor time that it may have */
 
 static bool has_grown(uint64_t before, uint64_t now)
 {
 	return now != before && now > 0;
+}
+
+/* It is slow because of its limit: between two readings it read again as much as that holds. */
+static bool is_thrashing(const struct usage_sample *before, const struct usage_sample *now)
+{
+	return has_grown(before->memory_reclaims, now->memory_reclaims) &&
+	       now->reread_bytes >= before->reread_bytes + now->memory_max_bytes;
 }
 
 static bool is_busy(const struct usage_sample *before, const struct usage_sample *now,
@@ -38,9 +44,7 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 	if (now->processes_max != before->processes_max)
 		usage->processes_until_ms = 0;
 
-	if (has_grown(before->out_of_memory, now->out_of_memory) ||
-	    (has_grown(before->memory_reclaims, now->memory_reclaims) &&
-	     now->memory_stall_pct >= STALL_PCT))
+	if (has_grown(before->out_of_memory, now->out_of_memory) || is_thrashing(before, now))
 		usage->memory_until_ms = now->at_ms + USAGE_ALARM_MS;
 	if (has_grown(before->refused_forks, now->refused_forks))
 		usage->processes_until_ms = now->at_ms + USAGE_ALARM_MS;

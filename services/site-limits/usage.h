@@ -12,9 +12,9 @@
 struct usage_sample {
 	uint64_t at_ms;
 	uint64_t memory_max_bytes;
-	uint64_t out_of_memory;	   /* count: the limit was reached and nothing could be freed */
-	uint64_t memory_reclaims;  /* count: the limit was reached */
-	unsigned memory_stall_pct; /* of the last 10 s, all its processes waited for memory */
+	uint64_t out_of_memory;	  /* count: the limit was reached and nothing could be freed */
+	uint64_t memory_reclaims; /* count: the limit was reached */
+	uint64_t reread_bytes; /* count: of files that were dropped from memory, and read again */
 	uint64_t processes_max, refused_forks;
 	uint64_t tmp_bytes; /* size of a /tmp that is full; 0: none is */
 	uint64_t cpu_us;

@@ -52,14 +52,15 @@ static void an_alarm_outlasts_the_error_but_not_the_limit(void **state)
 	assert_string_equal(after(STEP_MS, 0), "");
 }
 
-static void a_full_page_cache_is_no_alarm_until_pages_wait_for_it(void **state)
+static void a_full_page_cache_is_no_alarm_until_it_thrashes(void **state)
 {
 	(void)state;
 	sample.memory_reclaims = 1000;
 	assert_string_equal(after(STEP_MS, 0), "");
-	sample.memory_stall_pct = 60; /* the whole machine is short: not this site's limit */
+	sample.reread_bytes += 64 << 20; /* the whole machine is short: not this site's limit */
 	assert_string_equal(after(STEP_MS, 0), "");
 	sample.memory_reclaims++;
+	sample.reread_bytes += 64 << 20;
 	assert_string_not_equal(after(STEP_MS, 0), "");
 }
 
@@ -80,8 +81,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(an_alarm_outlasts_the_error_but_not_the_limit, setup),
-		cmocka_unit_test_setup(a_full_page_cache_is_no_alarm_until_pages_wait_for_it,
-				       setup),
+		cmocka_unit_test_setup(a_full_page_cache_is_no_alarm_until_it_thrashes, setup),
 		cmocka_unit_test_setup(only_long_computing_is_an_alarm, setup),
 	};
 
