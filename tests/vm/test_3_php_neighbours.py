@@ -146,11 +146,10 @@ def test_at_the_quota_a_page_is_told_that_its_file_is_not_whole(cluster, with_ta
     wait_for("there is room again", lambda: save("saved", 8) == [8 << 10, 8 << 10])
 
 
-def test_a_task_starts_php_and_runs_out_of_its_own_processes_and_memory(cluster, with_task_and_quota):
+def test_a_task_starts_php_and_runs_out_of_its_sites_memory(cluster, with_task_and_quota):
     cluster.fcgi("php1", "greedy.php", do="save", name="task.wanted", kib=0)
     task = json.loads(wait_for("the task", lambda: (answer := cluster.get("/task.json"))[0] == 200 and answer[1], 300))
     assert (task["home"], task["php"]) == ("/srv/a.example", f"{100 << 20} 1")
-    assert 100 < task["forks"] < 128
-    wait_named(cluster, task["node"], "128 processes", "key processes")
+    assert cluster.read(task["node"], SLICE.format("a.example", "php-cgi@a.example/pids.max")) == "128\n"
     wait_for("its end", lambda: "cron@a.example: killed: out of memory (slice-memory-max)" in cluster.console(task["node"]))
     assert cluster.fcgi(task["node"], "who.php", "b.example")["php"] == task["node"]

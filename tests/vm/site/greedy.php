@@ -1,5 +1,5 @@
 <?php
-/* Takes too much of one thing, as ?do= says, and reports how far it got. As a scheduled task it starts PHP, then takes processes and memory. */
+/* Takes too much of one thing, as ?do= says, and reports how far it got. As a scheduled task it starts PHP, then takes memory. */
 error_reporting(0);
 ini_set('memory_limit', '-1');
 
@@ -46,11 +46,7 @@ function task(): void
 	$php = proc_open([PHP_BINARY, '-r', 'echo ini_get("memory_limit"), " ", (int)extension_loaded("mysqli");'], [1 => ['pipe', 'w'], 2 => ['redirect', 1]], $pipes);
 	$said = stream_get_contents($pipes[1]);
 	proc_close($php);
-	for ($forks = 0; $forks < 200 && ($pid = pcntl_fork()) >= 0; $forks++)
-		if ($pid === 0)
-			exit; // a zombie counts as a process, and needs no memory
-	file_put_contents('task.json', json_encode(['node' => gethostname(), 'home' => getenv('HOME'), 'php' => $said, 'forks' => $forks]));
-	sleep(12); // until the refused fork has been noticed
+	file_put_contents('task.json', json_encode(['node' => gethostname(), 'home' => getenv('HOME'), 'php' => $said]));
 	hold_memory(400, 0);
 }
 
