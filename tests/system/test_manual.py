@@ -35,6 +35,12 @@ def test_every_link_leads_somewhere():
     assert [f"{page.relative_to(TOP)}: {target}" for page, target in links if not leads_somewhere(page, target)] == []
 
 
+def test_every_test_that_the_security_page_names_exists():
+    named = re.findall(r"\[`(test_\w+)`\]\(\.\./([^)]+)\)", (TOP / "docs/SECURITY.md").read_text(encoding="utf-8"))
+    assert len(named) > 30
+    assert [name for name, path in named if f"def {name}(" not in (TOP / path).read_text(encoding="utf-8")] == []
+
+
 def test_every_key_of_a_service_is_in_a_table():
     keys = re.findall(r'^\t\{"([a-z-]+)",\s+"', (TOP / "src/config/service_keys.c").read_text(encoding="utf-8"), re.M)
     rows = "".join(line.split("|")[1] for name in ("SERVICES.md", "SANDBOX.md")
