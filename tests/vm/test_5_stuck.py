@@ -126,6 +126,8 @@ def test_a_server_that_waits_for_slow_disks_is_not_reset(troubled, rate):
         at_once(*(lambda node=node: troubled.demo("slow", node, "0") for node in of_role("data")))
     writers[0].join()
     assert troubled.fcgi("php1", "large.php", name="slow")["done"]
+    # A node whose disk crawled may have drained itself.
+    wait_for("all addresses at home", lambda: all([troubled.ctl(node, "undrain") for node in of_role("data")]) and troubled.is_home(), 300)
     troubled.wait_home()
     assert not [node for node in of_role("data") if RESET_TRACE in troubled.console(node)]
 
