@@ -135,8 +135,8 @@ def spell(chance, name):
         return chance.choices([plain, b"%%%02X" % byte, b"%%%02x" % byte, plain.swapcase()], [40, 3, 3, 1])[0]
 
     slashes = [b"/"] * 12 + [b"//", b"/./", b"/x/../", b"%2F", b"/%2e/", b"/x/%2e%2e/", b"/%E4/../", b"/index.php/../", b"\\", b"/;/"]
-    endings = [b""] * 8 + [b"/", b"/.", b"/x", b"/%E4", b"/\xe4", b"/%FF", b"/%C0%AF", b"/x.php", b"/x.css", b"/board", b"/%E4/..", b"%00", b"%00.css",
-                           b"%0A", b"%20", b".", b"?", b"?%E4", b"?x=%0D%0A", b"#x", b";x", b"/../%E4/.."]
+    endings = [b""] * 8 + [b"/", b"/.", b"/x", b"/%E4", b"/\xe4", b"/%FF", b"/%C0%AF", b"/x.php", b"/x.css", b"/board", b"/%E4/..", b"%00",
+                           b"%00.css", b"%0A", b"%20", b".", b"?", b"?%E4", b"?x=%0D%0A", b"#x", b";x", b"/../%E4/.."]
     parts = os.fsencode(name).split(b"/")
     if parts[-1].startswith(b"index.") and chance.random() < 0.5:
         parts[-1] = b""
@@ -148,8 +148,8 @@ def test_no_spelling_of_a_guarded_path_is_served(site, ask):
     seed = int(os.environ.get("SEED", 1))
     chance = random.Random(seed)
     hosts = [b"b.example", b"B.EXAMPLE", b"b.example.", b"b.example:80", b"www.b.example", b"shop.example"]
-    served = [(host, target) for host, target in ((chance.choice(hosts), spell(chance, name)) for name in GUARDED for _ in range(60))
-              if SECRET.encode() in ask(site, host, target)]
+    requests = [(chance.choice(hosts), spell(chance, name)) for name in GUARDED for _ in range(60)]
+    served = [(host, target) for host, target in requests if SECRET.encode() in ask(site, host, target)]
     assert served == [], f"SEED={seed}"
     # These spellings do lead to files.
     assert sum(ask(site, chance.choice(hosts), spell(chance, "deep/x.txt")).endswith(b"open") for _ in range(60)) >= 10
@@ -160,7 +160,8 @@ def test_what_only_looks_like_a_guarded_file_is_served(site):
 
 
 def test_the_pages_of_an_application_are_guarded_in_any_case_of_letters(site):
-    for path, status in {"/Closed/page": 403, "/index.php/CLOSED/x": 403, "/MEMBERS/page": 401, "/index.php/Members": 401, "/members%E4": 200}.items():
+    expected = {"/Closed/page": 403, "/index.php/CLOSED/x": 403, "/MEMBERS/page": 401, "/index.php/Members": 401, "/members%E4": 200}
+    for path, status in expected.items():
         assert site.enter(path).status == status, path
 
 

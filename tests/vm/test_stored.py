@@ -7,6 +7,7 @@ import os
 import re
 import struct
 import subprocess
+import urllib.parse
 
 import pytest
 
@@ -19,11 +20,12 @@ SYNCHRONISED = re.compile(r"will sync (\d+) KB")
 
 
 @contextlib.contextmanager
-def unpacked():
+def unpacked(number=1):
     with own_machines("stored") as cluster:
         cluster.site = os.path.join(DEMO, "site")
         os.makedirs(cluster.state.path)
-        subprocess.run(["tar", "-C", cluster.state.path, "--zstd", "-xf", os.path.join(TOP, "tests/vm/stored/format-1.tar.zst")], check=True)
+        subprocess.run(["tar", "-C", cluster.state.path, "--zstd", "-xf", os.path.join(TOP, f"tests/vm/stored/format-{number}.tar.zst")],
+                       check=True)
         yield cluster
 
 
@@ -110,3 +112,22 @@ def test_what_the_first_release_stored_is_all_there():
         was_not_copied_anew(cluster)
         cluster.demo("down")
         links_lead_where_they_did(cluster)
+
+
+@soak
+def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converted():
+    with unpacked(2) as cluster:
+        def sql(statement):
+            return cluster.get("/sql.php?" + urllib.parse.urlencode({"q": statement}))[1].split()
+
+        cluster.up("--database")
+        cluster.wait_home()
+        for share in SHARES:
+            assert cluster.get("/note.txt", share)[1].strip() == "stored-by-203ad2c"
+        assert cluster.get("/current/v.txt")[1].strip() == "release-7"
+        wait_for("the rows", lambda: sql("SELECT COUNT(*), SUM(id) FROM orders") == ["500", "125250"])
+        assert sql("SELECT DATABASE()") == ["a.example"]
+        engine = "SELECT engine FROM information_schema.tables WHERE table_name = 'old'"
+        wait_for("the conversion", lambda: sql(engine) == ["InnoDB"], 600)
+        assert sql("SELECT COUNT(*) FROM old") == ["3"]
+        was_not_copied_anew(cluster)
