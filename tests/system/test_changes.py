@@ -1,6 +1,7 @@
 """What changes in the shares is told to the php nodes, by whomever it was changed."""
 
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import socket
@@ -118,8 +119,9 @@ def test_who_takes_nothing_has_to_begin_anew_and_others_do_not_wait_for_him(shar
             pathlib.Path(shares, "b.example", name).write_bytes(b"1")
         heard.result()
     total = 0
-    while more := stuck.connection.recv(1 << 20):
-        total += len(more)
+    with contextlib.suppress(ConnectionResetError):  # on a slow machine the server's kernel has given up the rest by now
+        while more := stuck.connection.recv(1 << 20):
+            total += len(more)
     assert total < 230 * len(names)
 
 

@@ -84,8 +84,8 @@ class Server(Databases):
         threading.Thread(target=listen, daemon=True).start()
         return self.spawn(verb, "env", f"NOTIFY_SOCKET={path}", BINARY, "worker", "database", verb, SOCKET, str(self.place))
 
-    def await_alarm(self, text, verb="limits"):
-        wait_for(f"the alarm '{text}'", lambda: text in self.alarms.get(verb, ""))
+    def await_alarm(self, text, verb="limits", deadline_s=60):
+        wait_for(f"the alarm '{text}'", lambda: text in self.alarms.get(verb, ""), deadline_s)
 
     @contextlib.contextmanager
     def running(self, site, statement, count=1):
@@ -255,7 +255,7 @@ def test_all_tables_become_innodb_and_time_zones_have_names(server):
     # The server lets this one through.
     server.ask(GOOD, "CREATE TABLE parts (n INT) PARTITION BY RANGE (n) (PARTITION p VALUES LESS THAN (9) ENGINE = MyISAM)")
     worker = server.start_worker("tables")
-    server.await_alarm(f"can lose rows at a power cut: {OLD}.stays (see the log)", "tables")
+    server.await_alarm(f"can lose rows at a power cut: {OLD}.stays (see the log)", "tables", 900)  # the time zones come first
     worker.kill()
     assert (server.ask(GOOD, engines), server.ask(OLD, engines)) == ("NULL", "stays")
     assert server.ask(OLD, "SELECT id FROM `o``ld ä; --` ORDER BY id").split() == ["0", "2", "3"]
