@@ -4,7 +4,9 @@ import os
 import pathlib
 import re
 
-from supervised import TOP, wait_for
+import pytest
+
+from supervised import SANITIZED, TOP, wait_for
 from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, needs_web, pytestmark, shipped, without  # noqa: F401
 
 PLACE = "/mnt/place"
@@ -37,6 +39,7 @@ def cluster():
 
 
 @needs_web
+@pytest.mark.skipif(SANITIZED, reason="these sandboxes let only a static program run")
 def test_a_new_site_gets_its_database_and_is_held_to_its_limits():
     with cluster() as s:
         def name():
