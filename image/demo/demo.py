@@ -277,7 +277,9 @@ class Demo:
     def site_answers(self):
         try:
             connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=FIRST_PAGE_SECONDS if self.cluster.app else SITE_SECONDS)
-            connection.request("GET", "/")
+            # An application beside other sites is the last to be copied and served.
+            beside = self.cluster.app and len(self.cluster.shares) > 1
+            connection.request("GET", "/", headers={"Host": self.cluster.shares[-1].name} if beside else {})
             answer = connection.getresponse()
             answer.read()
             return answer.status, answer.reason
