@@ -31,7 +31,7 @@
 #include "src/worker/worker.h"
 
 #define LISTENER      3
-#define PORTION_BYTES (256 * 1024) /* served.lua counts that against `requests` */
+#define PORTION_BYTES (1024 * 1024) /* served.lua counts that against `requests` */
 #define TOKEN_BYTES   16
 #define OWN_ADDRESS   "127.0.0.77" /* lighttpd.conf.in believes its X-Forwarded-For */
 #define PHP_WAIT_S    60
@@ -108,6 +108,7 @@ static int open_stored(const struct spool *spool)
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 	    (uint64_t)st.st_size == spool->bytes)
 		return fd;
+	/* Also after a write error that NFS told only at close(2), which PHP ignores. */
 	log_warnx("%s: an upload is not there as it was stored", spool->request.site);
 	return -1;
 }

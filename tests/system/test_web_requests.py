@@ -114,7 +114,7 @@ def test_no_redirect_takes_the_certificate_authority_away(site):
         assert site.ask("/.well-known/acme-challenge/token", host).body == b"token.key"
 
 
-@pytest.mark.parametrize("size", [0, 5, 256 << 10, (256 << 10) + 1, 60 << 20])
+@pytest.mark.parametrize("size", [0, 5, 1 << 20, (1 << 20) + 1, 60 << 20])
 def test_a_chunked_upload_arrives_whole_and_with_its_length(site, size):
     """The web server once collected it in memory, which had no room for 60 MiB."""
     put(site, "a.example", "put.php", BODY)
@@ -130,7 +130,7 @@ def test_a_chunked_upload_keeps_what_a_trusted_proxy_says(site):
     assert json.loads(site.enter("/put.php", host="a.example", method="PUT", body=iter([b"x"])).body)[2:] == ["203.0.113.7", "on"]
 
 
-@pytest.mark.parametrize("parts", [6, 40], ids=["cut off", "too large"])
+@pytest.mark.parametrize("parts", [12, 40], ids=["cut off", "too large"])
 def test_a_page_never_gets_a_part_of_a_chunked_upload(site, parts):
     put(site, "b.example", "put.php", BODY)
 
@@ -139,11 +139,11 @@ def test_a_page_never_gets_a_part_of_a_chunked_upload(site, parts):
 
     with socket.create_connection(("127.0.0.1", site.port), 60) as connection:
         chunk = b"%x\r\n%s\r\n" % (100000, bytes(100000))
-        connection.sendall(b"PUT /put.php HTTP/1.1\r\nHost: b.example\r\nTransfer-Encoding: chunked\r\n\r\n" + chunk * 6)
+        connection.sendall(b"PUT /put.php HTTP/1.1\r\nHost: b.example\r\nTransfer-Encoding: chunked\r\n\r\n" + chunk * 12)
         wait_for("a part is stored", stored)
-        if parts > 6:
+        if parts > 12:
             with contextlib.suppress(OSError):
-                connection.sendall(chunk * (parts - 6) + b"0\r\n\r\n")
+                connection.sendall(chunk * (parts - 12) + b"0\r\n\r\n")
             assert connection.recv(12) == b"HTTP/1.1 413"
     wait_for("the part is removed", lambda: not stored())
     assert not (site.path("b.example") / "called").exists()
@@ -161,7 +161,7 @@ def waiting_clients(site, count, request):
     (40, b"GET /hangs.php HTTP/1.1\r\nHost: d.example\r\n\r\n"),
     (40, b"GET /large.bin HTTP/1.1\r\nHost: d.example\r\n\r\n"),
     (2, b"POST /index.php HTTP/1.1\r\nHost: d.example\r\nContent-Length: 900000\r\n\r\n"),
-    (5, b"POST /index.php HTTP/1.1\r\nHost: d.example\r\nTransfer-Encoding: chunked\r\n\r\n"),
+    (2, b"POST /index.php HTTP/1.1\r\nHost: d.example\r\nTransfer-Encoding: chunked\r\n\r\n"),
 ], ids=["pages that hang", "slow downloads", "slow uploads", "slow chunked uploads"])
 def test_a_site_with_too_many_requests_gets_the_errors_itself(site, count, asked):
     """1,500 clients of one hung site once took all of lighttpd's connections, and the web address moved."""

@@ -36,7 +36,7 @@ def test_a_link_inside_a_site_is_followed(cluster):
 
 
 def test_a_chunked_upload_passes_through_the_sites_own_files(cluster):
-    body = os.urandom(1 << 20)
+    body = os.urandom(3 << 19)
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", cluster.port, timeout=DEADLINE_S)) as connection:
         connection.request("PUT", "/body.php", iter([body]), {"Host": "a.example"})
         assert json.loads(connection.getresponse().read()) == [hashlib.md5(body).hexdigest(), len(body)]

@@ -18,6 +18,6 @@ is_dir($folder) || @mkdir($folder);
 $part = file_get_contents('php://input');
 $file = @fopen($path, 'c');
 if (!$file || strlen($part) !== (int)$_SERVER['CONTENT_LENGTH'] || fseek($file, (int)$_GET['at']) !== 0 ||
-	@fwrite($file, $part) !== strlen($part) || !@fsync($file)) {
+	@fwrite($file, $part) !== strlen($part)) {
 	http_response_code(507);
 }
