@@ -32,6 +32,7 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 	if (!out)
 		return NULL;
 	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port, site->requests);
+	fprintf(out, " post=%llu", (unsigned long long)site->upload_bytes + SHARE_FORM_BYTES);
 	put_rule(out, "root", site->root);
 	if (site->front_controller)
 		put_rule(out, "rewrite", "");

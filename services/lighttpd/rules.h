@@ -4,6 +4,7 @@
  * a header and in Lua.
  *
  *   name, port, root, requests  once, `name` first
+ *   post                     the largest body, in bytes
  *   rewrite                  if the site has any front controller
  *   closed, no-php           once for each pattern
  *   password                 once for each path, in the order of the site's `passwords`

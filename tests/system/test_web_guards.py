@@ -296,3 +296,18 @@ def test_an_operators_copy_of_a_released_file_works_and_is_safe(own):
             assert site.enter(path).status in (400, 401, 403), path
         assert site.ask("/.well-known/acme-challenge/x?p=7", "c.example").status == 404
         assert site.enter("/members/page.php", "anna:secret").body == b"MARKER"
+
+
+def test_an_early_error_gets_the_page_of_its_own_site(site):
+    """401.html and 413.html were never used: lighttpd gives these errors before it knows the document root."""
+    for status in (400, 401, 413):
+        for share in ("a.example", "c.example"):
+            put(site, share, f"{status}.html", f"{status} of {share}")
+    asked = b"GET /name.txt HTTP/1.1\r\nHost: a.example\r\n\r\n"
+    secure = b"Host: c.example\r\nX-Forwarded-For: 203.0.113.7\r\nX-Forwarded-Proto: https\r\nConnection: close\r\n"
+    for request, own in {b"GET / HTTP/1.1\r\n" + secure: b"401 of c.example", b"GET / HTTP/1.1\r\nBad Name: x\r\n" + secure: b"Error 400",
+                         b"POST / HTTP/1.1\r\nContent-Length: 999999999\r\n" + secure: b"413 of c.example"}.items():
+        with socket.create_connection(("127.0.0.1", site.port), 60, ("127.0.0.9", 0)) as connection:
+            connection.sendall(asked + request + b"\r\n")
+            responses = connection.makefile("rb").read()
+        assert (b" of a.example" in responses, own in responses) == (False, True), request

@@ -69,7 +69,7 @@ def test_path_info_may_name_any_file(site):
 
 
 def test_a_page_sees_none_of_the_web_servers_own_headers(site):
-    assert [name for name in site.tell("/", Site_Spool="a.example 1")["server"] if name.startswith("HTTP_SITE")] == []
+    assert [name for name in site.tell("/", Site_Spool="a.example 1")["server"] if "SITE_" in name] == []
 
 
 def test_an_application_in_a_folder_has_its_own_front_controller(site):
