@@ -130,14 +130,30 @@ static void show(void *owner, char sign, const char *line)
 	answer_line(text);
 }
 
+/* A template is in another program's language: any byte counts. */
+static void compare_texts(struct comparing *comparing, const char *name,
+			  const struct difference_text *old, const struct difference_text *new)
+{
+	const char *ending = strrchr(name, '.');
+
+	comparing->name = name;
+	if (!ending || strcmp(ending, ".in") != 0) {
+		comparing->count += difference(old, new, show, comparing);
+	} else if (!old->text || !new->text || old->size != new->size ||
+		   memcmp(old->text, new->text, old->size) != 0) {
+		show(comparing, new->text ? '+' : '-',
+		     old->text && new->text ? "(changed)" : "(the whole file)");
+		comparing->count++;
+	}
+}
+
 static int compare_file(void *owner, const struct tar_file *file)
 {
 	struct comparing *comparing = owner;
 	const struct difference_text old = find(comparing->old, file->name),
 				     new = {file->data, file->bytes};
 
-	comparing->name = file->name;
-	comparing->count += difference(&old, &new, show, comparing);
+	compare_texts(comparing, file->name, &old, &new);
 	return 0;
 }
 
@@ -147,9 +163,8 @@ static int compare_lost(void *owner, const struct tar_file *file)
 	const struct difference_text old = {file->data, file->bytes};
 	struct difference_text new = find(comparing->new, file->name);
 
-	comparing->name = file->name;
 	if (!new.text)
-		comparing->count += difference(&old, &new, show, comparing);
+		compare_texts(comparing, file->name, &old, &new);
 	return 0;
 }
 

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import tempfile
 import time
@@ -190,3 +191,14 @@ def test_an_older_file_does_not_undo_what_is_new(sites):
     sites.wait_sites("a.example", "b.example")
     sites.apply(old, "--force")
     sites.wait_sites("a.example")
+
+
+def test_a_change_of_a_template_alone_is_applied(sites):
+    """Lines that were no KEY = VALUE did not count: "nothing is different"."""
+    folder = sites.directory / "whole"
+    shutil.copytree(os.path.join(sites.nodes["data1"].supervised.config, "services"), folder / "services")
+    (folder / "services/own").mkdir()
+    for text in ("one line\n", "another line\n"):
+        (folder / "cluster.conf").write_text(sites.cluster_file())
+        (folder / "services/own/own.conf.in").write_text(text)
+        assert "services/own/own.conf.in" in sites.apply(str(folder), "--force").stdout
