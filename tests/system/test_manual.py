@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import subprocess
+import textwrap
 
 import pytest
 
@@ -12,13 +13,15 @@ from supervised import BINARY, SANITIZED
 TOP = pathlib.Path(__file__).resolve().parents[2]
 PAGES = [page for folder in ("", "docs", "bench", "src", "services", "image", "tests") for page in
          (TOP / folder).glob("*.md" if folder in ("", "docs") else "**/*.md")]
+# A code block, also one that is indented in a list: its indentation, its language and its lines.
+FENCE = re.compile(r"^( *)```(.*)\n((?:.*\n)*?)\1```$", re.M)
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
 
 
 def anchors(page):
     """As GitHub and others make them from headings."""
-    headings = re.findall(r"^#+ (.*)", page.read_text(encoding="utf-8"), re.M)
+    headings = re.findall(r"^#+ (.*)", FENCE.sub("", page.read_text(encoding="utf-8")), re.M)
     return {re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-") for heading in headings}
 
 
@@ -50,9 +53,9 @@ def test_every_key_of_a_service_is_in_a_table():
 
 
 def blocks(page, heading):
-    """What is printed to be typed, or written into a file, below a heading."""
+    """The contents of the fenced code blocks below a heading of the second level."""
     text = (TOP / "docs" / page).read_text(encoding="utf-8").split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return [re.sub("^    ", "", block, flags=re.M) for block in re.findall(r"(?:^(?:    .*)?\n)*^    .*\n", text, re.M)]
+    return [textwrap.dedent(lines) for _, _, lines in FENCE.findall(text)]
 
 
 def test_the_first_cluster_file_and_its_config_disks_are_right(tmp_path):
