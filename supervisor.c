@@ -20,10 +20,10 @@
 #include "services/drbd/drbd.h"
 #include "services/ssh/door.h"
 #include "src/base/log.h"
-#include "src/control/verbs.h"
+#include "src/cli/verbs.h"
 #include "src/gossip/gossip.h"
 #include "src/log/log_process.h"
-#include "src/supervise/main.h"
+#include "src/init/main.h"
 #include "src/worker/worker.h"
 
 struct worker {

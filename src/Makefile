@@ -14,25 +14,12 @@ VARIANT ?= static
 BUILD ?= build
 OUT := $(BUILD)/$(VARIANT)
 
-# What process 1 and its log run on an ordinary day lies together, with what they use of the libraries: memory is
-# mapped by 64 KiB, and everything else is spread over twice as much. bench/inits.py shows whether it is so.
-ALWAYS := $(wildcard supervisor.c $(addsuffix .c, \
-	$(addprefix src/base/,arena log loop random small_file socket) \
-	$(addprefix src/config/,config expand expand_table file keys lines order profile service service_keys service_keys_cage \
-		service_keys_life source sysvalues text values) \
-	$(addprefix src/control/,options server verbs) \
-	$(addprefix src/log/,log_process store) \
-	$(addprefix src/node/,bpf crash disks image machine power_button watchdog) \
-	$(addprefix src/process/,cgroup child denied environment restrict sandbox seccomp seccomp_names spawn surroundings text) \
-	$(addprefix src/service/,graph health life pulse) \
-	src/worker/worker) src/supervise/*.c)
-SOURCES := $(ALWAYS) $(filter-out $(ALWAYS),$(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c)))
+SOURCES := supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c))
 GENERATED := $(BUILD)/embedded.c $(BUILD)/version.c
 EMBEDDED := $(sort $(wildcard services/*/*.service) $(wildcard profiles/*.profile) \
 	$(wildcard services/*/*.in))
 
 OBJECTS := $(SOURCES:%.c=$(OUT)/%.o) $(GENERATED:$(BUILD)/%.c=$(OUT)/generated/%.o)
-ALWAYS_OBJECTS := $(ALWAYS:%.c=$(OUT)/%.o)
 LIBRARY_OBJECTS := $(filter-out $(OUT)/supervisor.o,$(OBJECTS))
 
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
@@ -131,7 +118,7 @@ endif
 
 $(BUILD)/supervisor.debug: $(OBJECTS) $(PRODUCT_ONLY) $(OUT)/flags
 	@echo "LINK $@"
-	@$(LINK) -o $@ $(ALWAYS_OBJECTS) $(LIBS) $(filter-out $(ALWAYS_OBJECTS),$(OBJECTS)) $(LIBS) $(MUSL)/crtn.o
+	@$(LINK) -o $@ $(OBJECTS) $(LIBS) $(MUSL)/crtn.o
 
 $(BUILD)/supervisor: $(BUILD)/supervisor.debug
 	@$(TOOLS)strip -o $@.new $<
@@ -205,7 +192,7 @@ COMMIT = $(shell git -c safe.directory='$(CURDIR)' describe --always --exclude '
 
 $(BUILD)/version.c: FORCE
 	@mkdir -p $(@D)
-	@printf '#include "src/config/embedded.h"\n\nconst char supervisor_version[] = "%s";\n' \
+	@printf '#include "src/base/embedded.h"\n\nconst char supervisor_version[] = "%s";\n' \
 		'$(shell cat VERSION)$(COMMIT:%=+%)' >$@.new
 	$(call replace,$@)
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# embed.sh FILE…: prints a C file that defines embedded_files (src/config/embedded.h), holding
+# embed.sh FILE…: prints a C file that defines embedded_files (src/base/embedded.h), holding
 # each FILE, sorted by name. Comment lines become empty lines, which keeps the numbers of the others; all
 # else is kept byte for byte.
 
@@ -7,7 +7,7 @@ set -eu
 LC_ALL=C
 export LC_ALL
 
-echo '#include "src/config/embedded.h"'
+echo '#include "src/base/embedded.h"'
 echo '#include <stddef.h>'
 echo
 echo '#define SHOWN "(built-in)/"'

@@ -29,10 +29,10 @@
 #include "services/address/finish.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/control/client.h"
-#include "src/node/arp.h"
-#include "src/node/ndp.h"
-#include "src/node/netlink.h"
+#include "src/cli/client.h"
+#include "src/kernel/arp.h"
+#include "src/kernel/ndp.h"
+#include "src/kernel/netlink.h"
 #include "src/worker/worker.h"
 
 #define PROBE_MS      50

@@ -9,11 +9,11 @@
 
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/control/client.h"
-#include "src/node/door.h"
-#include "src/node/netlink.h"
-#include "src/node/tcp_abort.h"
-#include "src/node/tcp_look.h"
+#include "src/cli/client.h"
+#include "src/kernel/ingress_filter.h"
+#include "src/kernel/netlink.h"
+#include "src/kernel/tcp_abort.h"
+#include "src/kernel/tcp_look.h"
 #include "src/worker/worker.h"
 
 #define LONG_MS	     150 /* whoever has waited for so long is waited for with new ones let in */

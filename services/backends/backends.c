@@ -22,10 +22,10 @@
 
 #include "services/backends/gate.h"
 #include "src/base/log.h"
-#include "src/control/client.h"
-#include "src/node/bpf.h"
-#include "src/node/knock.h"
-#include "src/node/tcp_abort.h"
+#include "src/cli/client.h"
+#include "src/kernel/bpf.h"
+#include "src/kernel/knock.h"
+#include "src/kernel/tcp_abort.h"
 #include "src/process/cgroup.h"
 #include "src/worker/worker.h"
 

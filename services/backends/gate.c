@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "src/node/bpf.h"
+#include "src/kernel/bpf.h"
 
 static size_t open_all(struct backend *backend, size_t count,
 		       bool (*is_good)(const struct backend *))

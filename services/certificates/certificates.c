@@ -26,7 +26,7 @@
 #include "services/lighttpd/site.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/control/client.h"
+#include "src/cli/client.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 

@@ -10,7 +10,7 @@
 
 #include "services/certificates/order.h"
 #include "src/base/log.h"
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 #define BASE64URL ALPHANUMERIC "_-"
 

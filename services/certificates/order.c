@@ -12,10 +12,10 @@
 
 #include "services/certificates/pair.h"
 #include "services/certificates/uacme.h"
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 #define REQUEST UACME_WORK "/site.csr"
 #define ISSUED	UACME_WORK "/site-cert.pem" /* uacme names it after the request */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 #include "src/worker/worker.h"
 
 #define OPENSSL		"/usr/bin/openssl"

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "services/changes/changes.h"
-#include "services/nfs-clients/members.h"
+#include "services/nfsd/members.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"

@@ -23,7 +23,7 @@
 #include "services/check/http.h"
 #include "src/base/fastcgi.h"
 #include "src/base/socket.h"
-#include "src/config/values.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define USAGE                                                                           \

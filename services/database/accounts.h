@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "services/database/client.h"
-#include "src/config/database.h"
+#include "services/database/credentials.h"
 
 struct site_accounts {
 	const char *const *site;
@@ -18,7 +18,7 @@ struct site_accounts {
 
 /* Fills in the names. `all`: whether each site has its database. Returns as client_answer(). */
 int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all);
-/* Creates what is missing, and sets each password (src/config/database.h). Returns likewise. */
+/* Creates what is missing, and sets each password (services/database/credentials.h). Returns likewise. */
 int accounts_create(struct client *client, const struct site_accounts *accounts, int stop);
 
 /* Prints `NAME`.* for GRANT and REVOKE, where a plain `_` would match any character. */

@@ -36,7 +36,7 @@
 #include "services/database/upgrade.h"
 #include "services/database/watch.h"
 #include "src/base/log.h"
-#include "src/config/values.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define SERVER	    "/usr/sbin/mariadbd"

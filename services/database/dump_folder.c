@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/dump.h"
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "src/base/log.h"
 
 #define DUMPS_KEPT 7

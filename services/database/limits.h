@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
-#include "src/config/database.h"
+#include "services/database/credentials.h"
 
 #define MIB	     (UINT64_C(1) << 20)
 #define WATCHED_MAX  1024 /* accounts are never removed */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/dump.h"
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/worker/worker.h"

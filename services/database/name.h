@@ -1,5 +1,5 @@
 /*
- * The name of a site's database and of its user: the portable name (src/config/database.h), or the
+ * The name of a site's database and of its user: the portable name (services/database/credentials.h), or the
  * name of the site where an earlier release created them.
  *
  * The server's accounts decide which. The data node that runs the server writes the name into the
@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #include "services/database/client.h"
-#include "src/config/database.h"
+#include "services/database/credentials.h"
 
 /* Asks the server. For a site without an account: the name that it will get, which is the portable
  * one if `portable`. Returns as client_answer(), which gets `stop`. */

@@ -2,7 +2,7 @@
  * Worker `@dlm`: the part that dlm_controld plays elsewhere. The kernel's DLM asks it for
  * permission to join and leave lockspaces and is told who the members are; with the peer's process
  * it agrees on that first (view.h). It never declares anyone dead by itself, but by the fencing's
- * word (services/fence): a lost connection halts nothing and releases nothing; a peer whose new
+ * word (services/drbd): a lost connection halts nothing and releases nothing; a peer whose new
  * life shows itself has lost its old one.
  *
  * `@dlm prepare`, before, does what takes more rights than this process has.
@@ -25,7 +25,7 @@
 #include "services/dlm/saved.h"
 #include "services/dlm/view.h"
 #include "services/dlm/wire.h"
-#include "services/fence/local.h"
+#include "services/drbd/fence_local.h"
 #include "src/base/log.h"
 #include "src/cluster/fence.h"
 #include "src/worker/worker.h"

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
-#include "services/fence/local.h"
+#include "services/drbd/fence_local.h"
 #include "src/base/log.h"
-#include "src/node/blank.h"
+#include "src/kernel/blank.h"
 #include "src/worker/worker.h"
 
 int drbd_run(const char *what, char *const argv[])

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "services/fence/local.h"
+#include "services/drbd/fence_local.h"
 #include "src/base/log.h"
 #include "src/cluster/fence.h"
 #include "src/config/timers.h"

@@ -14,10 +14,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "services/fence/local.h"
+#include "services/drbd/fence_local.h"
 #include "src/base/log.h"
-#include "src/control/client.h"
-#include "src/control/commands.h"
+#include "src/cli/client.h"
+#include "src/cli/commands.h"
 #include "src/worker/worker.h"
 
 #define EXIT_UNDECIDED	 1 /* none of the codes with a meaning: I/O stays as it is */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/config/values.h"
+#include "src/syntax/values.h"
 
 static void put_rule(FILE *out, const char *key, const char *value)
 {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/config/host.h"
-#include "src/config/lines.h"
+#include "src/syntax/host.h"
+#include "src/syntax/lines.h"
 
 /* What was written, in the arena. */
 static char *finish(struct arena *arena, FILE *out, char **text, size_t *size)

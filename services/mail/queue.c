@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "services/mail/post.h"
-#include "services/nfsd/serving.h"
-#include "services/share-files/served.h"
+#include "src/site/serving.h"
+#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/config/mail.h"
+#include "src/syntax/mail.h"
 
 #define WAITING		".mail"
 #define TRIED		".try-"

@@ -7,11 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "services/netns/netns.h"
+#include "services/nfsd/netns.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/node/door.h"
-#include "src/node/netlink.h"
+#include "src/kernel/ingress_filter.h"
+#include "src/kernel/netlink.h"
 
 #define LOOK_MS	     5
 #define REPEATED_MAX 2

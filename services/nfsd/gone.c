@@ -9,7 +9,7 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/node/knock.h"
+#include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 
 #define INFO_BYTES 4096

@@ -29,12 +29,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/netns/netns.h"
-#include "services/nfs-clients/members.h"
+#include "services/nfsd/netns.h"
+#include "services/nfsd/members.h"
 #include "services/nfsd/exports.h"
 #include "services/nfsd/finish.h"
 #include "services/nfsd/gone.h"
-#include "services/nfsd/serving.h"
+#include "src/site/serving.h"
 #include "services/nfsd/shares.h"
 #include "services/share-files/sweep.h"
 #include "src/base/log.h"

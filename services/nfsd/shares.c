@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "services/share-files/make.h"
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 

@@ -19,7 +19,7 @@
 #include "services/drbd/drbd.h"
 #include "services/ocfs2/upgrade.h"
 #include "src/base/log.h"
-#include "src/node/blank.h"
+#include "src/kernel/blank.h"
 #include "src/worker/worker.h"
 
 #define MKFS "/usr/sbin/mkfs.ocfs2"

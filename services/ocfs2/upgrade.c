@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/node/blank.h"
+#include "src/kernel/blank.h"
 #include "src/worker/worker.h"
 
 #define DEBUGFS	   "/usr/sbin/debugfs.ocfs2"

@@ -3,7 +3,7 @@
  *
  *   cron DIRECTORY TASK… -- PHP [ARG…]
  *
- * Each TASK is a line of src/config/cron.h; PHP with its arguments stands for the word "php" in it.
+ * Each TASK is a line of services/php-cgi/crontab.h; PHP with its arguments stands for the word "php" in it.
  * What was due while no node could run it, for an hour at most, is begun once by the next one. A
  * task that its machine took along is not repeated before its time: half a newsletter was sent.
  */
@@ -20,7 +20,7 @@
 #include "services/php-cgi/turn.h"
 #include "src/base/arena.h"
 #include "src/base/log.h"
-#include "src/config/cron.h"
+#include "services/php-cgi/crontab.h"
 #include "src/worker/worker.h"
 
 #define CATCH_UP_S 3600

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
-#include "services/nfsd/serving.h"
+#include "src/site/serving.h"
 #include "services/quota/table.h"
-#include "services/share-files/staging.h"
-#include "services/share-files/tree.h"
-#include "services/share-owner/owners.h"
+#include "src/site/staging.h"
+#include "src/site/tree.h"
+#include "src/site/owners.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"

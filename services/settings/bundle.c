@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/config/file.h"
-#include "src/node/tar.h"
+#include "src/syntax/file.h"
+#include "src/base/tar.h"
 
 #define CLUSTER_FILE "cluster.conf"
 

@@ -12,10 +12,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "services/share-files/tree.h"
+#include "src/site/tree.h"
 #include "src/base/log.h"
-#include "src/control/client.h"
-#include "src/node/unpack.h"
+#include "src/cli/client.h"
+#include "src/base/unpack.h"
 
 #define NEXT	  ".next" /* below the directory: nobody looks there for services */
 #define RELOAD_MS 60000

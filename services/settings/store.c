@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "src/config/file.h"
+#include "src/syntax/file.h"
 
 #define SUFFIX	".tar"
 #define LOCK_S	10

@@ -1,5 +1,5 @@
 /*
- * Where the cluster's settings lie: on the replicated filesystem, one archive (src/node/tar.h) for
+ * Where the cluster's settings lie: on the replicated filesystem, one archive (src/base/tar.h) for
  * each time that somebody has applied some, called after that time: NUMBER.tar, in seconds since
  * 1970. The newest counts. That it gets its name is the moment from which it does.
  *

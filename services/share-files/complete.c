@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "services/nfsd/serving.h"
+#include "src/site/serving.h"
 #include "services/share-files/seed.h"
-#include "services/share-files/staging.h"
+#include "src/site/staging.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 

@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "src/config/cluster.h"
-#include "src/config/htaccess.h"
+#include "services/import/htaccess.h"
 
 #define LEFT_OUT_NAMED 20
 #define DENIALS_NAMED  200

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "services/share-files/seed.h"
-#include "services/share-files/served.h"
+#include "src/site/served.h"
 #include "services/share-files/share-files.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"

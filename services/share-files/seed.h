@@ -14,7 +14,7 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_SEED_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_SEED_H
 
-#include "services/share-files/tree.h"
+#include "src/site/tree.h"
 #include "src/config/cluster.h"
 
 #define FILLING	   ".filling" /* beside the shares: what is on its way into them */

@@ -30,7 +30,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
-#include "src/config/values.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define LISTENER    0

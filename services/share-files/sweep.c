@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "services/share-files/share-files.h"
-#include "services/share-files/tree.h"
+#include "src/site/tree.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/worker/worker.h"

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/node/arp.h"
-#include "src/node/netlink.h"
-#include "src/node/tcp_abort.h"
+#include "src/kernel/arp.h"
+#include "src/kernel/netlink.h"
+#include "src/kernel/tcp_abort.h"
 
 #define TCP_STATE_ESTABLISHED 1 /* include/net/tcp_states.h */
 

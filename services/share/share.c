@@ -36,7 +36,7 @@
 #include "services/share/stuck.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/node/knock.h"
+#include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 
 #define PATH_BYTES	   320

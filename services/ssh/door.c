@@ -10,7 +10,7 @@
 
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/config/host.h"
+#include "src/syntax/host.h"
 
 static int print_keys(const char *user)
 {

@@ -3,7 +3,7 @@
  * door(), where it is called DOOR_NAME:
  *
  *   ssh-door -c COMMAND   as the login shell of each site's name: gives the command to the site's
- *                         own service (services/transfer/), with what sshd has connected to it, and
+ *                         own service (transfer.c), with what sshd has connected to it, and
  *                         waits for its end
  *   ssh-door keys USER    as sshd's AuthorizedKeysCommand: that site's keys, from DOOR_KEYS, which
  *                         has a line "SITE TYPE BASE64" for each

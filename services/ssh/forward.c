@@ -25,7 +25,7 @@
 
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/config/values.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define CONNECTIONS_MAX 128

@@ -6,7 +6,7 @@
  * clock.
  *
  * log_warn and fatal append ": strerror(errno)"; the x forms do not. fatal and fatalx are for
- * command line and worker processes only: the supervising process never exits (see src/supervise/).
+ * command line and worker processes only: the supervising process never exits (see src/init/).
  */
 #ifndef SUPERVISOR_BASE_LOG_H
 #define SUPERVISOR_BASE_LOG_H

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "src/base/arena.h"
-#include "src/config/report.h"
+#include "src/syntax/report.h"
 #include "src/config/service.h"
 
 #define NAME_BYTES	      32 /* a name with its NUL */
@@ -114,7 +114,7 @@ struct cluster_share {
 	uint32_t mail_limit;   /* messages in an hour; 0: it sends none */
 	const char *mail_from; /* whom they come from for mail servers */
 	struct words warm_up;  /* pages that a php node makes before it is ready */
-	struct words cron;     /* scheduled tasks, each a line of src/config/cron.h */
+	struct words cron;     /* scheduled tasks, each a line of services/php-cgi/crontab.h */
 	struct words ssh_keys; /* who may send files and fetch them: "TYPE BASE64" */
 	uint32_t cache_ms;     /* browsers keep files for so long without asking; 0: not said */
 	bool front_controller; /* what is no file goes to /index.php */
@@ -122,7 +122,7 @@ struct cluster_share {
 	uint32_t requests;		/* that a web node has under way for it */
 	bool https_only;		/* who comes by http is sent to https */
 	uint32_t hsts_days; /* browsers are to insist on that for so long; 0: not said */
-	bool database;	    /* its pages have one: src/config/database.h */
+	bool database;	    /* its pages have one: services/database/credentials.h */
 	struct database_limits database_limits;
 	const char *only; /* the one role that may mount it; NULL: all but data */
 	uint16_t id;

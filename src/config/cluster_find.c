@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "src/config/cluster.h"
-#include "src/config/host.h"
+#include "src/syntax/host.h"
 
 #define PORT_FIRST 20000 /* below those that the kernel gives to outgoing connections */
 #define PORTS	   10000

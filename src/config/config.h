@@ -7,12 +7,12 @@
 
 #include "src/base/arena.h"
 #include "src/config/cluster.h"
-#include "src/config/report.h"
+#include "src/syntax/report.h"
 #include "src/config/service.h"
 
 #define SERVICES_MAX	 512
 #define POOL_MEMBERS_MAX 64
-#define CLUSTER_COPY	 "cluster" /* src/supervise/cluster_copy.h */
+#define CLUSTER_COPY	 "cluster" /* src/init/cluster_copy.h */
 
 /* How many members a pool is to have in place of what its file says. */
 struct pool_size {
@@ -47,7 +47,7 @@ struct sysctl_def {
 	const char *name, *value; /* "fs.leases-enable", "0" */
 };
 
-/* The hardware watchdog of a machine (src/node/watchdog.h). */
+/* The hardware watchdog of a machine (src/machine/watchdog.h). */
 struct watchdog_def {
 	const char *device;  /* NULL: none is wanted */
 	uint32_t timeout_ms; /* whole seconds */
@@ -60,7 +60,7 @@ struct config {
 	struct words boot_modules;
 	struct watchdog_def watchdog; /* likewise opened early */
 	uint32_t shutdown_timeout_ms; /* all services together; 0: not said */
-	bool lock_down;		      /* once all is up, src/node/lockdown.h */
+	bool lock_down;		      /* once all is up, src/machine/lockdown.h */
 	const char *ends_with;	      /* when this service ends, the supervisor does; NULL: none */
 	struct sysctl_def *sysctl;
 	size_t sysctl_count;

@@ -1,6 +1,6 @@
 /*
  * Between the command line and the supervising process: a Unix socket, SOCK_SEQPACKET, RUN/control,
- * mode 0600; src/supervise/caller.h tells who may ask for what. One request, then any number of
+ * mode 0600; src/init/caller.h tells who may ask for what. One request, then any number of
  * records, then one END; fixed sizes, native byte order: both ends are the same executable. The
  * supervising process only hands out what it knows; tables and JSON are made by the command line.
  */
@@ -13,7 +13,7 @@
 
 #include "src/cluster/words.h"
 #include "src/config/cluster.h"
-#include "src/config/report.h"
+#include "src/syntax/report.h"
 #include "src/config/service.h"
 #include "src/service/notify_message.h"
 

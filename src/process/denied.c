@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "src/base/small_file.h"
-#include "src/node/bpf.h"
+#include "src/kernel/bpf.h"
 #include "src/process/seccomp_names.h"
 
 #define RING_BYTES	4096	   /* one page, for some forty events */

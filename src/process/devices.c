@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "src/node/bpf.h"
+#include "src/kernel/bpf.h"
 
 #define PER_DEVICE 7
 #define INSNS_MAX  (8 + (CAGE_DEVICES_MAX + 1) * PER_DEVICE + 2)

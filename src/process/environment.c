@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "src/config/variables.h"
+#include "src/syntax/environment_names.h"
 #include "src/process/text.h"
 
 #define VARIABLES_MAX 1024

@@ -19,7 +19,7 @@
  * Landlock. *index: of the path that failed. The program that is about to be executed
  * may be read and executed: `path`, or the open file `fd` when that is not -1. So may, if
  * `config_dir` is not NULL, the cluster file in there be read, and nothing else of it: not the key;
- * and its copy (src/supervise/cluster_copy.h).
+ * and its copy (src/init/cluster_copy.h).
  */
 int landlock_prepare(const struct cage *cage, const char *path, int fd, const char *config_dir,
 		     const char *run_dir, uint32_t *index);

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "src/node/bpf.h"
+#include "src/kernel/bpf.h"
 
 #define PER_PORT       3
 #define MAP_CALL_INSNS 9

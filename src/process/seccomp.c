@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "src/base/random.h"
-#include "src/config/embedded.h"
+#include "src/base/embedded.h"
 #include "src/process/seccomp_names.h"
 
 #define GROUPS_FILE	 "services/seccomp/groups.in"

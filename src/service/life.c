@@ -1,7 +1,7 @@
 /*
  * The life cycle of one service. The table near the end is all of it: in which state which event
  * leads to which of the functions above it. They change the state, and collect actions that
- * src/supervise/instance.c carries out. life.h says what the states, events and actions mean.
+ * src/init/instance.c carries out. life.h says what the states, events and actions mean.
  */
 #include "src/service/life.h"
 

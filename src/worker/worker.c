@@ -15,7 +15,7 @@
 
 #include "src/base/log.h"
 #include "src/config/config.h"
-#include "src/node/disks.h"
+#include "src/kernel/disks.h"
 #include "src/service/notify_message.h"
 
 #define CONFIG_DIRECTORY "/etc/supervisor"

@@ -123,7 +123,7 @@ int worker_run(char *const argv[]);
 /* Likewise, with what it writes to its standard output, cut to fit; its messages are thrown away.
  */
 int worker_ask(char *const argv[], char *answer, size_t bytes);
-/* Path of a block device from "/dev/PATH" or "serial:NAME" (src/node/disks.h). 0, or -1 with a
+/* Path of a block device from "/dev/PATH" or "serial:NAME" (src/kernel/disks.h). 0, or -1 with a
  * message printed. */
 int worker_find_disk(const char *disk, char *path, size_t path_bytes);
 /* The service address of that name; NULL with a message printed when the cluster file has none. */

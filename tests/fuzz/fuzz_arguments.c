@@ -10,7 +10,7 @@
 static pid_t this_process;
 
 #define getpid() this_process
-#include "src/supervise/main.c"
+#include "src/init/main.c"
 #undef getpid
 
 #include <assert.h>

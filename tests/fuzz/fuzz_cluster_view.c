@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/control/serve_members.h"
-#include "src/supervise/cluster.c"
+#include "src/init/serve_members.h"
+#include "src/init/cluster.c"
 #include "tests/fuzz/quiet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

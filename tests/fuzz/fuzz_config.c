@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "src/config/load.h"
+#include "src/compile/load.h"
 
 static const char cluster_conf[] =
 	"cluster = demo\nvoters = data1\n"

@@ -5,7 +5,7 @@
  *
  * The input: packets, each with its length (two bytes) before it.
  */
-#include "src/control/server.c"
+#include "src/init/server.c"
 
 #include <stdint.h>
 #include <stdlib.h>

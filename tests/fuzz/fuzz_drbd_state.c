@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "services/drbd/state.h"
-#include "src/node/modules.h"
+#include "src/kernel/modules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

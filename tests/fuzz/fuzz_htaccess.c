@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "src/config/htaccess.h"
-#include "src/config/text.h"
+#include "services/import/htaccess.h"
+#include "src/syntax/text.h"
 #include "tests/fuzz/quiet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "src/node/arp.h"
-#include "src/node/ndp.h"
-#include "src/node/netlink_message.h"
+#include "src/kernel/arp.h"
+#include "src/kernel/ndp.h"
+#include "src/kernel/netlink_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,8 +6,8 @@
  */
 #include <stdlib.h>
 
-#include "services/nfs-clients/grace.h"
-#include "services/nfs-clients/records.c"
+#include "services/nfsd/grace.h"
+#include "services/nfsd/records.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/config/import.h"
-#include "src/config/lines.h"
+#include "services/import/import.h"
+#include "src/syntax/lines.h"
 #include "tests/fuzz/quiet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

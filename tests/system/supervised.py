@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import json
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -23,6 +24,12 @@ ASKER = os.path.join(os.environ.get("BUILD", os.path.join(TOP, "build")), "super
 DEADLINE_S = int(os.environ.get("DEADLINE_S", "60"))
 LIBC = ctypes.CDLL(None, use_errno=True)
 PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 0x4206, 0x4207, 0x40000000
+
+
+def shipped_service(name):
+    """The text of a built-in service, whichever feature it belongs to."""
+    path, = pathlib.Path(TOP, "services").glob(f"*/{name}.service")
+    return path.read_text(encoding="utf-8")
 
 
 def open_files(pid):
@@ -121,7 +128,7 @@ class Supervised:
         os.makedirs(os.path.dirname(self.run))
         if SANITIZED:
             # An empty root holds no dynamic loader, and the shipped filter no calls of a sanitizer.
-            with open(os.path.join(TOP, "services/log/log.service"), encoding="utf-8") as file:
+            with open(os.path.join(TOP, "services/node/log.service"), encoding="utf-8") as file:
                 self.write("services/log.service", "".join(line for line in file
                                                            if line.split(" ")[0] not in ("root", "seccomp", "memory-max")))
         for name, text in services.items():

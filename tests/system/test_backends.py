@@ -17,7 +17,7 @@ import time
 
 import pytest
 
-from supervised import BINARY, SANITIZED, TOP, Supervised, wait_for
+from supervised import BINARY, SANITIZED, Supervised, shipped_service, wait_for
 
 SO_ATTACH_FILTER, SO_DETACH_FILTER = 26, 27
 
@@ -101,7 +101,7 @@ class Site:
     def start(self, name, start, services=None):
         without = {"gossip": "", "backends": ""}
         for service in without:
-            shipped = pathlib.Path(TOP, f"services/{service}/{service}.service").read_text(encoding="utf-8")
+            shipped = shipped_service(service)
             # The machine's network and modules are not ours to set up here.
             without[service] = re.sub(r"(?m)^requires = network.*\n", "", shipped)
         files = {"cluster.conf": self.cluster_file(),

@@ -142,7 +142,7 @@ def test_embed_keeps_every_byte(tmp_path):
     source.write_text(embed(tmp_path / "b.in", tmp_path / "a.in").stdout)
     check = tmp_path / "main.c"
     check.write_text(
-        '#include <stdio.h>\n#include "src/config/embedded.h"\n'
+        '#include <stdio.h>\n#include "src/base/embedded.h"\n'
         "int main(void) { for (size_t i = 0; i < embedded_file_count; i++) {"
         ' printf("%s %zu %d\\n", embedded_files[i].name, embedded_files[i].size,'
         " embedded_files[i].text[embedded_files[i].size]);"

@@ -3,12 +3,11 @@ disk that cannot be used."""
 
 import json
 import os
-import pathlib
 import subprocess
 
 import pytest
 
-from supervised import SANITIZED, TOP, Supervised, wait_for
+from supervised import SANITIZED, Supervised, shipped_service, wait_for
 from test_members import keygen
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="only root mounts; its cage is that of the product")
@@ -27,7 +26,7 @@ def filesystem(tmp_path):
 def data_node(name, *changes):
     """data1 with one shipped service, changed here and there."""
     keys = keygen()
-    service = pathlib.Path(TOP, f"services/{name}/{name}.service").read_text(encoding="utf-8")
+    service = shipped_service(name)
     for before, after in changes:
         assert before in service
         service = service.replace(before, after)

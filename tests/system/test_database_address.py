@@ -61,7 +61,7 @@ def pair(tmp_path):
     tmp_path.chmod(0o755)
     server = f"description = server\nkind = daemon\nstart = {sys.executable} -S {script}\nready = tcp 127.0.0.1:3306\nenvironment = NODE="
     extra = {node: {"server": server + node + "\n"} for node in ("data1", "data2")}
-    extra[None] = {"address@": shipped("address", "address@")}
+    extra[None] = {"address@": shipped("address@")}
     with LeaseCluster({"data1": "data", "data2": "data", "php1": "php"}, {"db": ("data", "data1")}, options="database = db",
                       extra=extra, start="address@db", secrets=f"database-key = {keygen()['secret-key']}\n") as cluster:
         cluster.start()

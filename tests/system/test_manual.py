@@ -45,7 +45,7 @@ def test_every_test_that_the_security_page_names_exists():
 
 
 def test_every_key_of_a_service_is_in_a_table():
-    keys = re.findall(r'^\t\{"([a-z-]+)",\s+"', (TOP / "src/config/service_keys.c").read_text(encoding="utf-8"), re.M)
+    keys = re.findall(r'^\t\{"([a-z-]+)",\s+"', (TOP / "src/compile/service_keys.c").read_text(encoding="utf-8"), re.M)
     rows = "".join(line.split("|")[1] for name in ("SERVICES.md", "SANDBOX.md")
                    for line in (TOP / "docs" / name).read_text(encoding="utf-8").splitlines() if line.startswith("| `"))
     assert len(keys) > 60

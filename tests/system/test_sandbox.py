@@ -14,7 +14,7 @@ import sys
 
 import pytest
 
-from supervised import BINARY, SANITIZED, TOP, Supervised, wait_for
+from supervised import BINARY, SANITIZED, TOP, Supervised, shipped_service, wait_for
 from unpacked import has_web_server, web_server
 
 PHP = "/usr/bin/php-cgi8.2"
@@ -115,8 +115,7 @@ sys.stdout.buffer.write(text)
 
 
 def shipped(name):
-    with open(os.path.join(TOP, "services", name.rstrip("@"), f"{name}.service"), encoding="utf-8") as file:
-        return file.read()
+    return shipped_service(name)
 
 
 def cage_of(name):

@@ -7,14 +7,13 @@ takes it, and clients go on with a server that may not serve them any more.
 import contextlib
 import json
 import os
-import pathlib
 import re
 import subprocess
 import sys
 
 import pytest
 
-from supervised import SANITIZED, TOP, Hung, Supervised, wait_for
+from supervised import SANITIZED, TOP, Hung, Supervised, shipped_service, wait_for
 from test_members import keygen
 
 sys.path.insert(0, os.path.join(TOP, "tests", "helpers"))
@@ -29,8 +28,8 @@ NAME = f"nfs{os.getpid()}"  # /run/netns is the machine's
 SERVE = f"serve@{NAME}"
 
 
-def shipped(folder, name):
-    text = pathlib.Path(TOP, "services", folder, f"{name}.service").read_text(encoding="utf-8")
+def shipped(name):
+    text = shipped_service(name)
     return re.sub(r"(?m)^requires = (network.*\n)?", lambda found: "" if found[1] else found[0], text)
 
 
@@ -41,7 +40,7 @@ class Node:
         keys = keygen()
         cluster = (f"cluster = testing\nvoters = data1\n[node data1]\nrole = data\naddress = {network.address(0)}/16\n"
                    f"key = {keys['key']}\ndisk = serial:data\n[address {NAME}]\nrole = data\naddress = 10.99.250.1/16\nprefer = data1\n")
-        services = {"gossip": shipped("gossip", "gossip"), "netns@": shipped("netns", "netns@"), "serve@": shipped("serve", "serve@"),
+        services = {"gossip": shipped("gossip"), "netns@": shipped("netns@"), "serve@": shipped("serve@"),
                     "nfsd@": "start = /bin/sleep 1000\nrequires = netns@%i\nwhen = lease %i\n"}
         services["serve@"] = services["serve@"].replace("when = storage\n", "")
         self.supervised = Supervised(services, f"gossip {SERVE}", namespace=True, files={

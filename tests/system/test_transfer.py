@@ -52,7 +52,7 @@ class Customers(Site):
 
         super().__init__({"network": NOTHING, "ssh-store": NOTHING, "ssh-users": of("ssh", "ssh-users"), "ssh@": at(of("ssh", "ssh@")),
                           "ssh-forward@": of("ssh", "ssh-forward@").replace("0.0.0.0", "127.0.0.1").replace("%{leases6.web}", "::1"),
-                          "transfer@": at(of("transfer", "transfer@"))},
+                          "transfer@": at(of("ssh", "transfer@"))},
                          "log ssh-forward@%{ssh} ssh@%{ssh} transfer@%{shares.ssh}")
         for name in ("passwd.in", "sshd.conf.in"):
             with open(os.path.join(TOP, "services", "ssh", name), encoding="utf-8") as file:

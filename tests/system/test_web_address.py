@@ -18,7 +18,7 @@ import pytest
 
 import lease_cluster
 from lease_cluster import LeaseCluster
-from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Hung, wait_for
+from supervised import BINARY, DEADLINE_S, SANITIZED, Hung, shipped_service, wait_for
 
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
@@ -43,16 +43,16 @@ Server(("::", 8000), Handler).serve_forever()
 """
 
 
-def shipped(folder, name):
-    text = pathlib.Path(TOP, "services", folder, f"{name}.service").read_text(encoding="utf-8")
+def shipped(name):
+    text = shipped_service(name)
     return re.sub(r"(?m)^requires = network\n", "", text)
 
 
 def web_services(node):
     server = (f"description = web server\nstart = {sys.executable} -S @RUN@/../../config/server.py {node}\nready = tcp 127.0.0.1:8000\n"
               "stop-timeout = 2s\ncheck = http 127.0.0.1:8000 /\ncheck-interval = 200ms\ncheck-timeout = 3s\ncheck-retries = 2\n")
-    visitors = shipped("visitors", "visitors").replace("requires = network module@tcp_diag\n", "")
-    return {"lighttpd": server, "address@": shipped("address", "address@"), "web@": shipped("web", "web@"), "visitors": visitors}
+    visitors = shipped("visitors").replace("requires = network module@tcp_diag\n", "")
+    return {"lighttpd": server, "address@": shipped("address@"), "web@": shipped("web@"), "visitors": visitors}
 
 
 def hexed(address):

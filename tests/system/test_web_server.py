@@ -152,7 +152,7 @@ class Site:
         programs = Programs(os.path.join(self.place, "programs"), "image-web", "image-php")
         for root in programs.roots:
             programs.gather(root / "usr/lib/lighttpd", pathlib.Path(self.place, "modules"))
-        for folder in ("lighttpd", "access-log", "passwords", "spool", "php-cgi", "warm-up"):
+        for folder in ("lighttpd", "php-cgi"):
             files.update(shipped(folder, self.place, self.port, programs, own))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))

@@ -49,7 +49,7 @@ static struct service_def confined_service(void)
 				    .instance = "",
 				    .umask = 022,
 				    .no_new_privileges = true,
-				    .securebits = 0x2f, /* as src/config/service.c has it */
+				    .securebits = 0x2f, /* as src/compile/service.c has it */
 				    .has_user = true,
 				    .uid = UID,
 				    .gid = UID,

@@ -42,7 +42,7 @@ static ssize_t ask_kernel(int device, char *state, size_t bytes)
 
 #define write tell_kernel
 #define read  ask_kernel
-#include "services/cachefiles/cull.c"
+#include "services/share/cull.c"
 #undef write
 #undef read
 

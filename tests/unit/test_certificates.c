@@ -17,7 +17,7 @@
 #include "services/certificates/pair.h"
 #include "services/certificates/renewal.h"
 #include "src/base/small_file.h"
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 static void a_star_stands_for_one_label(void **state)
 {

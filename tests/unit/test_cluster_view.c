@@ -9,12 +9,12 @@
 
 #include <cmocka.h>
 
-#include "src/control/serve_members.h"
-#include "src/node/watchdog.h"
+#include "src/init/serve_members.h"
+#include "src/machine/watchdog.h"
 
 static uint32_t device_ms;
 #define watchdog_timeout_ms() device_ms
-#include "src/supervise/cluster.c"
+#include "src/init/cluster.c"
 
 static struct cluster cluster;
 static struct config config = {.cluster = &cluster, .self = &cluster.node[0]};

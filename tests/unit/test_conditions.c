@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "src/supervise/conditions.c"
+#include "src/init/conditions.c"
 
 enum { SERVER, SHOWS, DATABASE, ADDRESS, COUNT };
 

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "src/config/cluster.h"
-#include "src/config/cluster_keys.h"
+#include "src/clusterfile/sections.h"
 
 #define KEY_1 "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="
 #define KEY_2 "AgICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgI="

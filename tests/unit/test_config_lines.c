@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 static struct config_report report;
 

@@ -2,9 +2,9 @@
  * overrides what. */
 #include "tests/unit/config_files.h"
 
-#include "src/config/check.h"
-#include "src/config/embedded.h"
-#include "src/config/workers.h"
+#include "src/compile/check.h"
+#include "src/base/embedded.h"
+#include "services/php-cgi/workers.h"
 
 static void clear(void)
 {
@@ -679,7 +679,7 @@ static void what_overrides_what(void **state)
 	config_free(config);
 	config_remove("services/network.service");
 	config = config_good("t", NULL);
-	assert_string_equal(config->service[0].file, "(built-in)/services/network/network.service");
+	assert_string_equal(config->service[0].file, "(built-in)/services/node/network.service");
 	config_free(config);
 
 	/* So does a profile. */

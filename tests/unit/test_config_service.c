@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <sys/un.h>
 
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 static void a_file_with_every_key(void **state)
 {

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "src/config/cluster.h"
-#include "src/config/lines.h"
+#include "src/syntax/lines.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 

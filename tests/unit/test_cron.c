@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "src/base/arena.h"
-#include "src/config/cron.h"
+#include "services/php-cgi/crontab.h"
 
 static struct arena arena;
 static struct config_report report;

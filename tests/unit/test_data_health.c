@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/data-health/judge.h"
+#include "services/drbd/data_judge.h"
 
 #define MIB(n) (UINT64_C(n) << 20)
 

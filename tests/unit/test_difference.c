@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "src/config/difference.h"
+#include "src/syntax/difference.h"
 
 static char seen[1024];
 

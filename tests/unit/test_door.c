@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "src/node/bpf.h"
-#include "src/node/door.h"
+#include "src/kernel/bpf.h"
+#include "src/kernel/ingress_filter.h"
 
 #define ACK 0x10
 #define SYN 0x02

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/config/embedded.h"
+#include "src/base/embedded.h"
 
 static void sorted_by_name(void **state)
 {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "src/supervise/filters.h"
+#include "src/init/filters.h"
 
 static char read_word[] = "read", write_word[] = "write", readwrite[] = "readwrite",
 	    group[] = "@basic-io";

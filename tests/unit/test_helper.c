@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "src/supervise/helper.h"
-#include "src/supervise/supervise.h"
+#include "src/init/helper.h"
+#include "src/init/supervise.h"
 
 #define TRIES	   50
 #define DEADLINE_S 60

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "src/supervise/lock_down.h"
+#include "src/init/lock_down.h"
 
 static char module_word[] = "module", other_word[] = "/bin/x";
 static char *module_argv[] = {module_word, NULL}, *other_argv[] = {other_word, NULL};

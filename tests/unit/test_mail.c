@@ -14,7 +14,7 @@
 #include "services/mail/count.h"
 #include "services/mail/queue.c"
 #include "src/base/arena.h"
-#include "src/config/mail.h"
+#include "src/syntax/mail.h"
 
 static void its_settings(void **state)
 {

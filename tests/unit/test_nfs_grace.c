@@ -17,7 +17,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfs-clients/grace.h"
+#include "services/nfsd/grace.h"
 #include "services/nfsd/finish.h"
 #include "services/nfsd/gone.h"
 #include "services/share/moved.h"

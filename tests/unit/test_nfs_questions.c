@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include "services/nfs-clients/nfs-clients.c"
+#include "services/nfsd/nfs-clients.c"
 
 static char directory[] = "/tmp/nfs-questions-XXXXXX";
 

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfs-clients/records.h"
+#include "services/nfsd/records.h"
 
 static uint8_t file[RECORDS_BYTES], disk[RECORDS_BYTES];
 static struct records records;

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd-watchdog/stall.h"
-#include "services/nfsd/serving.h"
+#include "services/nfsd/stall.h"
+#include "src/site/serving.h"
 
 #define LIMIT 20
 

@@ -9,8 +9,8 @@
 
 #include <arpa/inet.h>
 
-#include "services/netns/netns.h"
-#include "src/node/arp.h"
+#include "services/nfsd/netns.h"
+#include "src/kernel/arp.h"
 
 static const uint8_t own[ARP_MAC_BYTES] = {0x52, 0x54, 0, 0x77, 0, 0x31};
 static const uint8_t other[ARP_MAC_BYTES] = {0x52, 0x54, 0, 0x77, 0, 0x32};

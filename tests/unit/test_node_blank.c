@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "src/node/blank.h"
+#include "src/kernel/blank.h"
 
 #define DISK_BYTES (64 << 20)
 

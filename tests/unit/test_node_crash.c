@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "src/node/crash.h"
+#include "src/machine/crash.h"
 
 static char said[8192];
 

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "src/node/disks.h"
+#include "src/kernel/disks.h"
 
 static char directory[] = "/tmp/disks-XXXXXX";
 

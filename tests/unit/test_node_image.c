@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "src/node/image.h"
+#include "src/machine/image.h"
 
 /* A machine of 256 MiB, shortened. */
 static void test_memory_is_counted_as_its_maker_does(void **state)

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 #include <linux/capability.h>
 
-#include "src/node/lockdown.h"
+#include "src/machine/lockdown.h"
 
 static uint64_t permitted(void)
 {

@@ -17,7 +17,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "src/node/netlink.h"
+#include "src/kernel/netlink.h"
 #include "tests/unit/own_network.h"
 
 #define PROTOCOL    0x88b5 /* for experiments (IEEE 802) */

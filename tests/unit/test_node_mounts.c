@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "src/node/mounts.h"
+#include "src/kernel/mounts.h"
 
 static struct mounts mounts;
 static char text[65536];

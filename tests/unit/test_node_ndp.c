@@ -9,7 +9,7 @@
 
 #include <arpa/inet.h>
 
-#include "src/node/ndp.h"
+#include "src/kernel/ndp.h"
 
 static const uint8_t own[MAC_BYTES] = {0x52, 0x54, 0, 0x77, 0, 0x31};
 static const uint8_t other[MAC_BYTES] = {0x52, 0x54, 0, 0x77, 0, 0x32};

@@ -11,7 +11,7 @@
 #include <net/if.h>
 #include <arpa/inet.h>
 
-#include "src/node/netlink_message.h"
+#include "src/kernel/netlink_message.h"
 
 static struct netlink_answer first(const struct netlink_request *request)
 {

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "src/node/tar.h"
+#include "src/base/tar.h"
 
 static char archive[16 * 512];
 static size_t used;

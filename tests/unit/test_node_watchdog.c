@@ -47,7 +47,7 @@ static long ask_driver(long call, int fd, unsigned long request, int *value)
 }
 
 #define syscall ask_driver
-#include "src/node/watchdog.c"
+#include "src/machine/watchdog.c"
 #undef syscall
 
 static void a_profile_without_a_watchdog_stops_it_or_feeds_it_on(void **state)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/old-sessions/old-sessions.c"
+#include "services/share-files/old-sessions.c"
 
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 2000000000 };
 

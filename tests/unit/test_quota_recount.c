@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "services/quota-recount/correction.h"
-#include "services/share-files/tree.h"
+#include "services/quota/correction.h"
+#include "src/site/tree.h"
 
 static char root[64];
 

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "src/supervise/edges.h"
+#include "src/init/edges.h"
 
 #define MAX    10
 #define ROUNDS 20000

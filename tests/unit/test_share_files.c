@@ -19,9 +19,9 @@
 
 #include "services/share-files/complete.h"
 #include "services/share-files/seed.h"
-#include "services/share-files/staging.h"
+#include "src/site/staging.h"
 #include "services/share-files/sweep.h"
-#include "services/share-files/tree.h"
+#include "src/site/tree.h"
 
 static char root[] = "/tmp/test-share-files-XXXXXX";
 static struct tree_owner me;

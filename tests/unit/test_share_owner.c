@@ -22,7 +22,7 @@ static int racing_fchownat(int fd, const char *name, uid_t user, gid_t group, in
 }
 
 #define fchownat racing_fchownat
-#include "services/share-owner/share-owner.c"
+#include "services/share-files/share-owner.c"
 
 enum { OLD = 800, NEW = 1001, WEB = 33 };
 

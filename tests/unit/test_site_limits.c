@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/site-limits/usage.h"
+#include "services/php-cgi/usage.h"
 
 #define STEP_MS 5000
 

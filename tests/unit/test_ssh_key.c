@@ -11,7 +11,7 @@
 #include <sodium.h>
 
 #include "services/ssh/host_key.h"
-#include "src/config/ssh_key.h"
+#include "services/ssh/ssh_key.h"
 
 #define ED25519 "AAAAC3NzaC1lZDI1NTE5AAAAIPJ4rGPwU4yMI2LzcJV4S4jZWU+UqUG1jYGYmXkfGGzN"
 

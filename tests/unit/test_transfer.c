@@ -17,8 +17,8 @@
 
 #include <cmocka.h>
 
-#include "services/transfer/command.h"
-#include "services/transfer/pump.h"
+#include "services/ssh/command.h"
+#include "services/ssh/pump.h"
 
 static char place[PATH_MAX];
 static struct uploads uploads;

@@ -35,7 +35,7 @@ def files_of(node):
              for name, words in troubles.items()}
     files["profiles/data.profile"] = re.sub(r"(?m)^services = ", f"services = {' '.join(troubles)} ", shipped("profiles/data.profile"))
     if node == "data1":
-        watchdog = shipped("services/nfsd-watchdog/nfsd-watchdog.service")
+        watchdog = shipped("services/nfsd/nfsd-watchdog.service")
         files["services/nfsd-watchdog.service"] = re.sub(r"@nfsd-watchdog \d+", f"@nfsd-watchdog {LIMIT_S}", watchdog)
     return files
 

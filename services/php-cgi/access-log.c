@@ -1,0 +1,219 @@
+/*
+ * The access log of a site, on its way from the web server to where it is kept:
+ *
+ *   supervisor worker access-log [--every=SECONDS] FILE ROOT SCRIPT PORT ADDRESS…
+ *
+ * lighttpd writes FILE, in memory: a web node has no disk, mounts the shares read-only,
+ * and must not wait for a file server with each line. This shows the lines in our own log within
+ * seconds, and passes them on to a PHP worker of the site at one of the addresses, which adds them
+ * to the site's own log in its share (image/root/php/usr/share/supervisor/access-log.php).
+ *
+ * However few they are, that keeps a worker, asks the file server eight times and has both disks
+ * flushed several times, for each site that has visitors. So it is done every half minute, and
+ * sooner only with a full portion. What was passed on is taken out of the file as a hole, so that
+ * lighttpd can go on writing behind it, and a successor of this process finds where to go on.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "services/php-cgi/full.h"
+#include "src/base/fastcgi_call.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/base/socket.h"
+#include "src/syntax/values.h"
+#include "src/worker/worker.h"
+
+#define EVERY	      "--every="
+#define EVERY_S	      30
+#define LOOK_MS	      5000
+#define RETRY_MS      10000
+#define PATIENCE_S    10
+#define AT_ONCE	      (256 * 1024)
+#define BACKLOG_MAX   (4 * 1024 * 1024) /* while nobody takes it */
+#define ADDRESSES_MAX 128
+
+struct access_log {
+	const char *path, *root, *script;
+	int fd;
+	uint16_t port;
+	struct in_addr address[ADDRESSES_MAX];
+	size_t addresses;
+	uint32_t every_ms;
+	off_t shown; /* our own log has the lines up to here */
+};
+
+/* Whole lines of the file. */
+struct portion {
+	const char *lines;
+	size_t bytes;
+	off_t end;
+	bool full; /* no more would go with them */
+};
+
+static void forget(const struct access_log *log, off_t end)
+{
+	if (fallocate(log->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, end) < 0)
+		log_warn("make room");
+}
+
+/* The lines that begin at `from` and end by `until`, as many as go at once. They are good until the
+ * next call. */
+static struct portion read_portion(const struct access_log *log, off_t from, off_t until)
+{
+	static char text[AT_ONCE];
+	const ssize_t n = pread(log->fd, text, (size_t)MIN(MAX(until - from, 0), AT_ONCE), from);
+	size_t begin = 0, end = n > 0 ? (size_t)n : 0;
+
+	/* A hole begins and ends at pages; the rest of what was taken out reads as zeros. */
+	while (begin < end && text[begin] == '\0')
+		begin++;
+	while (end > begin && text[end - 1] != '\n')
+		end--;
+	return (struct portion){.lines = text + begin,
+				.bytes = end - begin,
+				.end = from + (off_t)end,
+				.full = n == AT_ONCE};
+}
+
+/* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
+static struct portion look(struct access_log *log)
+{
+	off_t data = lseek(log->fd, 0, SEEK_DATA);
+	struct stat st;
+
+	if (data < 0 || fstat(log->fd, &st) < 0)
+		return (struct portion){0};
+	if (st.st_size - data > BACKLOG_MAX) {
+		log_warnx("lines lost: nobody has taken them");
+		data = st.st_size - BACKLOG_MAX / 2;
+		forget(log, data);
+	}
+	for (;;) {
+		const struct portion news = read_portion(log, MAX(data, log->shown), st.st_size);
+
+		if (news.bytes == 0)
+			return read_portion(log, data, log->shown);
+		if (write(STDOUT_FILENO, news.lines, news.bytes) < 0)
+			log_warn("our own log");
+		log->shown = news.end;
+	}
+}
+
+/* False: nobody has taken them. */
+static bool pass_on(const struct access_log *log, const struct portion *portion)
+{
+	const struct fastcgi_call call = {.script = log->script,
+					  .query = "",
+					  .root = log->root,
+					  .body = portion->lines,
+					  .body_bytes = portion->bytes};
+
+	for (size_t i = 0; i < log->addresses; i++) {
+		int fd = socket_connect_tcp(log->address[i], log->port, PATIENCE_S);
+		if (fd < 0)
+			continue;
+		const int status =
+			fastcgi_ask(fd, &call) ? fastcgi_answer(fd, log->root, NULL, NULL) : 0;
+		close(fd);
+		if (status == 200)
+			forget(log, portion->end);
+		else if (status != 0)
+			log_warnx("the site's log takes no lines: status %d", status);
+		return status == 200;
+	}
+	return false;
+}
+
+/* True: told to stop. Returns also when the file changes, or after so long. */
+static bool wait_for(int signals, int changes, int ms)
+{
+	struct pollfd wait[2] = {{.fd = signals, .events = POLLIN},
+				 {.fd = changes, .events = POLLIN}};
+	char events[1024];
+
+	poll(wait, 2, ms);
+	if (wait[1].revents != 0 && read(changes, events, sizeof(events)) < 0)
+		log_warn("inotify");
+	return wait[0].revents != 0;
+}
+
+/* Nothing wakes us while the site has no visitors. */
+static void follow(struct access_log *log, int signals, int changes)
+{
+	uint64_t due_ms = 0;
+
+	for (bool stop = false; !stop;) {
+		const struct portion oldest = look(log);
+		const uint64_t now_ms = loop_now_ms();
+		const int rest_ms = full_look(log->path) ? LOOK_MS : -1;
+
+		if (oldest.bytes == 0)
+			stop = wait_for(signals, changes, rest_ms) ||
+			       wait_for(signals, -1, LOOK_MS);
+		else if (!oldest.full && now_ms < due_ms)
+			stop = wait_for(signals, -1, (int)MIN(due_ms - now_ms, LOOK_MS));
+		else if (pass_on(log, &oldest))
+			due_ms = loop_now_ms() + log->every_ms;
+		else
+			stop = wait_for(signals, -1, RETRY_MS);
+	}
+}
+
+static void pass_on_the_rest(struct access_log *log)
+{
+	struct portion oldest;
+
+	do
+		oldest = look(log);
+	while (oldest.bytes > 0 && pass_on(log, &oldest) && oldest.full);
+}
+
+int access_log_worker(int argc, char **argv)
+{
+	static struct access_log log;
+	int64_t every_s = EVERY_S, port;
+	bool understood = true;
+
+	if (argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0) {
+		understood = number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s);
+		argc--;
+		argv++;
+	}
+	if (!understood || argc < 6 || argc - 5 > ADDRESSES_MAX ||
+	    !number_in(argv[4], 1, UINT16_MAX, &port)) {
+		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
+		return 2;
+	}
+	const char *path = log.path = argv[1];
+	log.root = argv[2];
+	log.script = argv[3];
+	log.port = (uint16_t)port;
+	log.every_ms = (uint32_t)every_s * 1000;
+	for (int i = 5; i < argc; i++)
+		if (inet_pton(AF_INET, argv[i], &log.address[log.addresses++]) != 1) {
+			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
+			return 2;
+		}
+	log.fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+	const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (log.fd < 0 || changes < 0 || inotify_add_watch(changes, path, IN_MODIFY) < 0) {
+		log_warn("open %s", path);
+		return 1;
+	}
+	const int signals = worker_stop_signals();
+	if (signals < 0)
+		return 1;
+	worker_ready();
+	follow(&log, signals, changes);
+	pass_on_the_rest(&log);
+	return 0;
+}

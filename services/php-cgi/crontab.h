@@ -1,0 +1,29 @@
+/*
+ * A scheduled task as crontab(5) has it: when, and a command. "0 3 * * 1-5 php bin/indexer.php", or
+ * "@daily php …". No shell reads the command: it is split into words like every value.
+ */
+#ifndef SUPERVISOR_SERVICES_PHP_CGI_CRONTAB_H
+#define SUPERVISOR_SERVICES_PHP_CGI_CRONTAB_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <time.h>
+
+#include "src/syntax/lines.h"
+
+#define CRON_PHP "php" /* the word that stands for the site's PHP, in whatever directory */
+
+struct cron {
+	uint64_t minutes; /* bit N: at minute N; so do the others, Sunday is 0 */
+	uint32_t hours, days, months, weekdays;
+	bool either; /* days and weekdays are both restricted: one of them is enough */
+	struct words command;
+};
+
+/* False when something was reported. Words live in the arena. */
+bool cron_parse(struct arena *arena, const struct place *place, const char *text, struct cron *out);
+bool cron_is_due(const struct cron *cron, const struct tm *at);
+/* Whether its first word names PHP, with any path and version: "/usr/bin/php8.2". */
+bool cron_runs_php(const struct cron *cron);
+
+#endif

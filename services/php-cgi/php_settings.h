@@ -1,0 +1,11 @@
+/* The names of PHP's settings, so that one that is misspelt is told before a site misses it. */
+#ifndef SUPERVISOR_SERVICES_PHP_CGI_PHP_SETTINGS_H
+#define SUPERVISOR_SERVICES_PHP_CGI_PHP_SETTINGS_H
+
+#include <stdbool.h>
+
+/* Whether PHP has it, or may have it by an extension that is not known here. If not, *hint is what
+ * may be meant, or NULL. */
+bool php_setting_known(const char *name, const char **hint);
+
+#endif

@@ -1,0 +1,35 @@
+/* Decides from the kernel's counters which limits a site has reached. Pure. */
+#ifndef SUPERVISOR_SERVICES_PHP_CGI_USAGE_H
+#define SUPERVISOR_SERVICES_PHP_CGI_USAGE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define USAGE_ALARM_MS 600000 /* an alarm lasts so long after the last error of the site */
+#define USAGE_BUSY_MS  30000  /* a site that computes for less time raises no alarm */
+
+/* One reading. A limit of 0 is none. Counts are totals, and start again with a new cgroup. */
+struct usage_sample {
+	uint64_t at_ms;
+	uint64_t memory_max_bytes;
+	uint64_t out_of_memory;	  /* count: the limit was reached and nothing could be freed */
+	uint64_t memory_reclaims; /* count: the limit was reached */
+	uint64_t reread_bytes; /* count: of files that were dropped from memory, and read again */
+	uint64_t processes_max, refused_forks;
+	uint64_t tmp_bytes; /* size of a /tmp that is full; 0: none is */
+	uint64_t cpu_us;
+	unsigned cpu_max_pct; /* of one processor */
+};
+
+/* The history of one site. All zero: it is new. */
+struct usage {
+	struct usage_sample last;
+	uint64_t memory_until_ms, processes_until_ms; /* the alarm lasts until then */
+	uint64_t busy_ms;			      /* at its processor limit for so long */
+};
+
+void usage_update(struct usage *usage, const struct usage_sample *now, unsigned processors);
+/* Appends to `text` one phrase for each limit that the site is at, with the key that changes it. */
+void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes);
+
+#endif

@@ -1,0 +1,37 @@
+#include "services/php-cgi/workers.h"
+
+#define MIB	     (1ULL << 20)
+#define NODE_BYTES   (80 * MIB)	  /* the image, the kernel's tables, the node's own services */
+#define TOTAL_MIN    (48 * MIB)	  /* idle workers, their compile cache, and a small page */
+#define TOTAL_MAX    (2048 * MIB) /* WORKERS_MAX busy workers, their compile cache, and /tmp */
+#define BESIDE_BYTES (64 * MIB)	  /* the other workers, while one makes the largest page */
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites)
+{
+	const uint64_t fit = memory_bytes / WORKER_BYTES / (sites ? sites : 1);
+	const uint64_t wanted =
+		smaller(fit, smaller((uint64_t)processors * WORKERS_PER_PROCESSOR, WORKERS_MAX));
+
+	return wanted < WORKERS_MIN ? WORKERS_MIN : (uint32_t)wanted;
+}
+
+uint64_t workers_total_memory(uint64_t machine_bytes, uint64_t page_bytes, size_t sites)
+{
+	const uint64_t for_sites = larger(machine_bytes, NODE_BYTES) - NODE_BYTES;
+	uint64_t total = sites > 1 ? smaller(for_sites / 2, TOTAL_MAX) : for_sites;
+
+	/* An operator who has raised `memory` wants such a page to run. */
+	if (page_bytes > PAGE_MEMORY_DEFAULT)
+		total = larger(total, page_bytes + BESIDE_BYTES);
+	return larger(total, TOTAL_MIN) / MIB * MIB;
+}

@@ -1,0 +1,18 @@
+/* Public keys of OpenSSH, as a line of authorized_keys(5) or a .pub file has them. */
+#ifndef SUPERVISOR_SERVICES_SSH_SSH_KEY_H
+#define SUPERVISOR_SERVICES_SSH_SSH_KEY_H
+
+#include <stdbool.h>
+
+#include "src/base/arena.h"
+#include "src/syntax/lines.h"
+
+/*
+ * "ssh-ed25519 AAAA… COMMENT": that it is whole, and of a kind that sshd takes. *out, in the arena,
+ * is the same without its comment. What people put there by mistake is named: the private half,
+ * the name of a file, options.
+ */
+bool value_ssh_key(struct arena *arena, const struct place *place, const char *text,
+		   const char **out);
+
+#endif

@@ -1,0 +1,196 @@
+/*
+ * A site's files for its owner, as the site's user and in a cage like that of its pages:
+ *
+ *   supervisor worker transfer DIRECTORY SFTP-SERVER RSYNC
+ *
+ * sshd has seen whose key it was. Its side hands over what he asked for, and with it its own
+ * standard descriptors (services/ssh/door.h). Each client has a process here, and below that his
+ * program.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "services/ssh/door.h"
+#include "services/ssh/command.h"
+#include "services/ssh/pump.h"
+#include "services/ssh/site_mode.h"
+#include "services/ssh/uploads.h"
+#include "src/base/log.h"
+#include "src/base/socket.h"
+#include "src/config/cluster.h"
+#include "src/process/landlock.h"
+#include "src/worker/clients.h"
+#include "src/worker/worker.h"
+
+#define CLIENTS_MAX 12 /* graphical clients have some connections each */
+
+struct site {
+	const char *directory, *name, *sftp_server, *rsync;
+};
+
+struct client {
+	int fd;		 /* of who has handed him over */
+	int standard[3]; /* his */
+	char visitor[64], right[16], command[DOOR_COMMAND_BYTES];
+};
+
+static bool receive_text(int fd, char *text, size_t size)
+{
+	for (size_t used = 0; used < size && socket_receive(fd, text + used, 1) == 1; used++)
+		if (text[used] == '\0')
+			return true;
+	return false;
+}
+
+static bool receive(struct client *client)
+{
+	uint8_t byte;
+
+	for (int i = 0; i < 3; i++)
+		if (socket_receive_with(client->fd, &byte, 1, 0, &client->standard[i]) != 1 ||
+		    client->standard[i] < 0)
+			return false;
+	return receive_text(client->fd, client->visitor, sizeof(client->visitor)) &&
+	       receive_text(client->fd, client->right, sizeof(client->right)) &&
+	       receive_text(client->fd, client->command, sizeof(client->command));
+}
+
+/* To the customer; false, to be returned. */
+static int refuse(const struct site *site, const struct client *client, const char *why)
+{
+	dprintf(client->standard[2], "%s: %s\n", site->name, why);
+	log_warnx("%s: refused: %s", client->visitor, why);
+	return 1;
+}
+
+static bool is_read_only(const struct client *client)
+{
+	return strcmp(client->right, SSH_READ_ONLY) == 0;
+}
+
+/* As far as they are given: 0, 1, 2. */
+static _Noreturn void run(const int standard[3], const char *const argument[])
+{
+	for (int i = 0; i < 3; i++)
+		dup2(standard[i], i);
+	execv(argument[0], (char **)(uintptr_t)argument);
+	log_warn("run %s", argument[0]);
+	_exit(127);
+}
+
+static int code_of(pid_t pid)
+{
+	int status;
+
+	while (waitpid(pid, &status, 0) < 0)
+		if (errno != EINTR)
+			return 1;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+static int run_rsync(const struct site *site, struct client *client)
+{
+	static struct rsync_command command;
+	char *word[COMMAND_WORDS + 1];
+	struct stat top;
+
+	if (stat(site->directory, &top) < 0)
+		return refuse(site, client, "the site's directory cannot be read");
+	const struct rsync_site served = {site->directory, top.st_gid, is_read_only(client)};
+	if (command_split(client->command, word) == 0)
+		return refuse(site, client, "found no command, or one of too many words");
+	const char *wrong = command_rsync(word, &served, &command);
+	if (wrong)
+		return refuse(site, client, wrong);
+	command.argument[0] = site->rsync;
+	mkdir(PARTIAL, 0700);
+	pid_t pid = fork();
+	if (pid == 0)
+		run(client->standard, command.argument);
+	if (pid < 0)
+		log_warn("fork");
+	for (int i = 0; i < 3; i++)
+		close(client->standard[i]);
+	return pid < 0 ? 1 : code_of(pid);
+}
+
+static int run_sftp(const struct site *site, const struct client *client)
+{
+	static struct uploads uploads;
+	const char *const argument[] = {site->sftp_server, "-e", is_read_only(client) ? "-R" : NULL,
+					NULL};
+	int in[2], out[2];
+
+	uploads.directory = site->directory;
+	if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0) {
+		log_warn("pipe");
+		return 1;
+	}
+	pid_t pid = fork();
+	if (pid == 0)
+		run((const int[]){in[0], out[1], client->standard[2]}, argument);
+	close(in[0]);
+	close(out[1]);
+	if (pid < 0) {
+		log_warn("fork");
+		return 1;
+	}
+	pump(&uploads, client->standard, (const int[]){out[0], in[1]});
+	return code_of(pid);
+}
+
+static int run_transfer(const struct site *site, struct client *client)
+{
+	const pid_t watcher = is_read_only(client) ? -1 : site_mode_watch(site->directory);
+	const int code = strcmp(client->command, COMMAND_SFTP) == 0 ? run_sftp(site, client)
+								    : run_rsync(site, client);
+
+	if (!is_read_only(client))
+		site_mode_finish(watcher, site->directory);
+	return code;
+}
+
+static int serve(void *owner, int fd, size_t others)
+{
+	const struct site *site = owner;
+	static struct client client;
+	uint8_t code;
+
+	client.fd = fd;
+	if (!receive(&client))
+		return 1;
+	log_info("%s: %s%s%.200s", client.visitor, client.right, client.right[0] ? ": " : "",
+		 client.command);
+	/* Whatever the programs can be made to do: this process and they change nothing. */
+	if (is_read_only(&client) && landlock_read_only() < 0)
+		code = (uint8_t)refuse(site, &client, "no key can be kept from writing here");
+	else if (others >= CLIENTS_MAX)
+		code = (uint8_t)refuse(site, &client, "too many connections at once");
+	else
+		code = (uint8_t)run_transfer(site, &client);
+	log_info("%s: ended with exit code %d", client.visitor, code);
+	return socket_send_all(fd, &code, 1) ? 0 : 1;
+}
+
+int transfer_worker(int argc, char **argv)
+{
+	struct site site = {0};
+
+	if (argc != 4 || argv[1][0] != '/') {
+		log_warnx("expected DIRECTORY SFTP-SERVER RSYNC");
+		return 2;
+	}
+	site = (struct site){argv[1], strrchr(argv[1], '/') + 1, argv[2], argv[3]};
+	if (chdir(site.directory) < 0) {
+		log_warn("change to %s", site.directory);
+		return 1;
+	}
+	clients_serve(serve, &site);
+}

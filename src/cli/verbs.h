@@ -1,0 +1,34 @@
+/*
+ * The verbs of the command line: one table, from which come the usage, `help`, which options a verb
+ * knows, and what a shell completes. The manual page is checked against it
+ * (tests/system/test_command_line.py).
+ */
+#ifndef SUPERVISOR_CLI_VERBS_H
+#define SUPERVISOR_CLI_VERBS_H
+
+#include <stdbool.h>
+
+/* Exit codes of every verb. */
+enum { EXIT_FINE = 0, EXIT_NO = 1, EXIT_USAGE = 2 };
+
+struct verb {
+	const char *name; /* NULL behind the last; "": the supervising process's own options */
+	int (*run)(int argc, char **argv);
+	const char *usage; /* what follows the name: words in capitals stand for others */
+	const char *help;
+};
+
+/* One that can be used in several ways has as many rows, one behind the other; this is the first.
+ * NULL: there is none. */
+const struct verb *verb_find(const char *name);
+bool verb_is(const struct verb *row, const char *name);
+const struct verb *verb_table(void);
+
+/* A message, and how the verb is used, on standard error. Returns EXIT_USAGE. */
+int usage_error(const char *verb, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* `supervisor VERB --help`. Returns an exit code. */
+int verb_help(const char *name);
+/* Runs what argv[0] names, and sees to it that its answer was written. */
+int verb_run(int argc, char **argv);
+
+#endif

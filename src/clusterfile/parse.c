@@ -1,0 +1,692 @@
+#include "src/config/cluster.h"
+
+#include <arpa/inet.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "src/syntax/host.h"
+#include "src/syntax/lines.h"
+#include "src/syntax/mail.h"
+#include "src/clusterfile/site_keys.h"
+#include "services/ssh/ssh_key.h"
+#include "src/config/timers.h"
+#include "src/syntax/values.h"
+
+/* docs/CLUSTER-FILE.md says why these. */
+#define ADDRESS_HOLD_MS 3000
+#define LEASE_MS	1000
+#define NFS_LEASE_MS	35000
+#define NFS_GRACE_MS	15000
+#define ROOT_BYTES_MAX	4096
+#define SECTIONS_MAX	(CLUSTER_NODES_MAX + CLUSTER_ADDRESSES_MAX + CLUSTER_SHARES_MAX)
+
+/* The entry that the present section describes. */
+static struct cluster_node *node(struct parser *parser)
+{
+	return &parser->cluster->node[parser->cluster->node_count - 1];
+}
+
+static bool set_voters(struct parser *parser, const struct place *place, const char *value)
+{
+	return words_split(parser->arena, place, value, &parser->voters);
+}
+
+static bool set_operators(struct parser *parser, const struct place *place, const char *value)
+{
+	return strcmp(value, "none") == 0 ||
+	       words_split(parser->arena, place, value, &parser->operators);
+}
+
+static bool set_ssh_port(struct parser *parser, const struct place *place, const char *value)
+{
+	int64_t port;
+
+	if (!value_number(place, value, 1, 65535, &port))
+		return false;
+	if (port == 80 || port == 443)
+		return place_expected(place, value, "a port that is not the web server's");
+	parser->cluster->ssh_port = (uint16_t)port;
+	return true;
+}
+
+static bool is_nameserver(const struct place *place, const char *word)
+{
+	struct in_addr address;
+
+	return value_ipv4(place, word, &address);
+}
+
+static bool set_database(struct parser *parser, const struct place *place, const char *value)
+{
+	parser->database = (struct reference){place->line, value};
+	return true;
+}
+
+static bool is_timeserver(const struct place *place, const char *word)
+{
+	char name[HOST_BYTES];
+	struct in_addr address;
+
+	return inet_pton(AF_INET, word, &address) == 1 || value_host(place, word, name);
+}
+
+static bool set_acme(struct parser *parser, const struct place *place, const char *value)
+{
+	static const char scheme[] = "https://";
+
+	if (strncmp(value, scheme, strlen(scheme)) != 0 || !value[strlen(scheme)] ||
+	    strpbrk(value, " \t\"\\"))
+		return place_expected(place, value,
+				      "the address of an ACME server's directory, https://…");
+	parser->cluster->acme = value;
+	return true;
+}
+
+/* It begins as each certificate does: SEQUENCE, with two bytes for its length. */
+static bool set_acme_root(struct parser *parser, const struct place *place, const char *value)
+{
+	uint8_t bytes[ROOT_BYTES_MAX];
+	size_t length = 0;
+
+	if (sodium_base642bin(bytes, sizeof(bytes), value, strlen(value), NULL, &length, NULL,
+			      sodium_base64_VARIANT_ORIGINAL) != 0 ||
+	    length < 4 || bytes[0] != 0x30 || bytes[1] != 0x82 ||
+	    (size_t)(bytes[2] << 8 | bytes[3]) + 4 != length)
+		return place_wrong(place,
+				   "found no certificate, expected the lines of one in PEM as a "
+				   "single word, without BEGIN and END");
+	parser->cluster->acme_root = value;
+	return true;
+}
+
+static bool set_mail_relay(struct parser *parser, const struct place *place, const char *value)
+{
+	return value_mail_relay(parser->arena, place, value, &parser->cluster->mail_relay);
+}
+
+static bool set_backup_key(struct parser *parser, const struct place *place, const char *value)
+{
+	const char *key;
+
+	return value_ssh_key(parser->arena, place, value, &key) &&
+	       cluster_add_word(parser, place, &parser->cluster->backup_keys, key);
+}
+
+static bool set_node_key(struct parser *parser, const struct place *place, const char *value)
+{
+	struct cluster_node *entry = node(parser);
+	struct words words;
+
+	if (strcmp(value, "none") == 0)
+		return true;
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	if (words.count > KEYS_MAX)
+		return place_wrong(place, "found %zu keys, expected one, or an old and a new one",
+				   words.count);
+	for (size_t i = 0; i < words.count; i++) {
+		if (!value_key(place, words.word[i], entry->key[entry->key_count]))
+			return false;
+		if (entry->key_count > 0 &&
+		    memcmp(entry->key[0], entry->key[entry->key_count], KEY_BYTES) == 0)
+			return place_wrong(place, "found the same key twice");
+		entry->key_count++;
+	}
+	return true;
+}
+
+/* Words KEY=VALUE for the siblings to read. */
+static bool set_node_tags(struct parser *parser, const struct place *place, const char *value)
+{
+	char *tags = node(parser)->tags, name[NAME_BYTES], checked[NAME_BYTES];
+	struct words words;
+	size_t used = 0;
+
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	for (size_t i = 0; i < words.count; i++) {
+		const char *word = words.word[i];
+		size_t length = strlen(word), name_length = strcspn(word, "=");
+		if (name_length == length || name_length >= sizeof(name))
+			return place_expected(place, word, "KEY=VALUE");
+		snprintf(name, sizeof(name), "%.*s", (int)name_length, word);
+		if (!value_name(place, name, checked))
+			return false;
+		if (strcmp(name, "drain") == 0)
+			return place_expected(place, word,
+					      "another name: a node says itself whether it drains");
+		for (size_t at = 0; at < length; at++)
+			if (word[at] <= ' ' || word[at] > '~')
+				return place_expected(place, word, "printable ASCII, no blanks");
+		if (used + (used > 0) + length >= TAGS_BYTES)
+			return place_wrong(place, "found more than %d bytes", TAGS_BYTES - 1);
+		used += (size_t)snprintf(tags + used, TAGS_BYTES - used, "%s%s", used ? " " : "",
+					 word);
+	}
+	return true;
+}
+
+static bool set_address_prefer(struct parser *parser, const struct place *place, const char *value)
+{
+	parser->prefer[parser->cluster->address_count - 1] = (struct reference){place->line, value};
+	return true;
+}
+
+#define AT(member)	   offsetof(struct cluster, member)
+#define AT_NODE(member)	   offsetof(struct cluster_node, member)
+#define AT_ADDRESS(member) offsetof(struct cluster_address, member)
+
+const struct key top_keys[] = {
+	{"cluster", "the cluster's name", REQUIRED, KIND_NAME, .at = AT(name)},
+	{"voters", "the nodes whose majority decides; an odd number", REQUIRED | COMMAS,
+	 .set = set_voters, .parts = PART(CLUSTER_NODES)},
+	{"operators",
+	 "nodes whose commands and settings the others obey; none; default the data nodes", COMMAS,
+	 .set = set_operators, .parts = PART(CLUSTER_NODES)},
+	{"lease",
+	 "500ms to 30s, default 1s: how long a lease lasts. All times of failover follow from it: "
+	 "supervisor timers",
+	 0, KIND_TIME, .at = AT(timers.lease), .least = TIMERS_LEASE_MIN_MS,
+	 .most = TIMERS_LEASE_MAX_MS, .step = 100, .parts = PART(CLUSTER_TIMES)},
+	{"strict-reads",
+	 "yes: a data node goes on alone only once the lost one cannot even answer reads any more; "
+	 "default no",
+	 0, KIND_BOOL, .at = AT(strict_reads), .parts = PART(CLUSTER_TIMES)},
+	{"gossip-port", "UDP port of the gossip, default 7946", 0, KIND_PORT, .at = AT(gossip_port),
+	 .least = 1, .most = 65535},
+	{"ssh-port", "the port of SSH at the web address, for the sites' owners; default 22",
+	 .set = set_ssh_port},
+	{"backup-key",
+	 "the public SSH key of a backup: it may fetch the files of all sites, and change none; "
+	 "default none",
+	 REPEATS, .set = set_backup_key, .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"balance",
+	 "which php node makes a page: least-connection (default), or sticky: always the same one "
+	 "for a visitor",
+	 0, KIND_WORD, .at = AT(balance), .words = BALANCE_WORDS,
+	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"gateway", "the default route of all nodes; default none", 0, KIND_IPV4, .at = AT(gateway),
+	 .parts = PART(CLUSTER_NODES)},
+	/* In tenths of a second, as drbdsetup(8) takes it. */
+	{"drbd-timeout",
+	 "500ms to 1m: a data node that acknowledges no write for so long is lost for the other "
+	 "one; default as lease",
+	 0, KIND_TIME, .at = AT(timers.drbd_timeout), .least = 500, .most = 60000, .step = 100,
+	 .parts = PART(CLUSTER_TIMES)},
+	/* The kernel's own limits: fs/nfsd/nfsctl.c. */
+	{"nfs-lease",
+	 "10s to 1h, default 35s: an NFS client that is silent for so long loses its locks", 0,
+	 KIND_TIME, .at = AT(timers.nfs_lease), .least = 10000, .most = 3600000, .step = 1000,
+	 .parts = PART(CLUSTER_TIMES)},
+	{"nfs-grace",
+	 "10s to 1h, default 15s: clients may claim their locks back for so long after an NFS "
+	 "server's start",
+	 0, KIND_TIME, .at = AT(timers.nfs_grace), .least = 10000, .most = 3600000, .step = 1000,
+	 .parts = PART(CLUSTER_TIMES)},
+	{"nameserver", "up to three IPv4 addresses that all nodes ask for names; default none",
+	 .at = AT(nameservers), .each = is_nameserver, .most = NAMESERVERS_MAX},
+	{"database", "the service address of the sites' database server; default none",
+	 .set = set_database, .parts = PART(CLUSTER_ADDRESSES)},
+	{"timeserver", "NTP servers that all nodes ask; default none", .at = AT(timeservers),
+	 .each = is_timeserver},
+	{"trusted-proxy",
+	 "proxies before the web address, whose X-Forwarded-For is believed; default none",
+	 .at = AT(proxies), .each = value_network},
+	{"mail-relay",
+	 "the SMTP server for the sites' mail, and the user there: smtp.example.org:587 USER; "
+	 "default none",
+	 .set = set_mail_relay},
+	{"acme",
+	 "the directory of the ACME server that issues the sites' certificates, https://…; default "
+	 "none",
+	 .set = set_acme},
+	{"acme-contact", "the e-mail address to which the ACME server sends notices", 0, KIND_MAIL,
+	 .at = AT(acme_contact)},
+	{"acme-root",
+	 "the CA certificate by which the ACME server itself is known, if no public one will do",
+	 .set = set_acme_root},
+	{0},
+};
+
+const struct key node_keys[] = {
+	{"role", "data, php, web, host or one of your own: the profile of that name", REQUIRED,
+	 KIND_NAME, .at = AT_NODE(role)},
+	{"address", "its IPv4 address, with the length of its prefix", REQUIRED, KIND_NETWORK,
+	 .at = AT_NODE(address)},
+	{"key", "its public key, by supervisor keygen; two while it is changed; none", REQUIRED,
+	 .set = set_node_key},
+	{"disk", "of a data node: the replicated disk, /dev/PATH or serial:NAME", 0, KIND_DISK,
+	 .at = AT_NODE(disk)},
+	{"cache", "of a php node: the disk for the NFS client's cache, /dev/PATH or serial:NAME", 0,
+	 KIND_DISK, .at = AT_NODE(cache)},
+	{"tags", "words NAME=VALUE, which supervisor members shows", .set = set_node_tags},
+	{0},
+};
+
+const struct key address_keys[] = {
+	{"role", "the role of the nodes that may hold the address", REQUIRED, KIND_NAME,
+	 .at = AT_ADDRESS(role)},
+	{"address", "the IPv4 address that moves, with the length of its prefix", REQUIRED,
+	 KIND_NETWORK, .at = AT_ADDRESS(address)},
+	{"prefer", "the node that holds the address if it can", REQUIRED,
+	 .set = set_address_prefer},
+	{"address6", "an IPv6 address that moves along; not for role data", 0, KIND_NETWORK6,
+	 .at = AT_ADDRESS(address6)},
+	{"failback",
+	 "the address goes back to the preferred node once that has been well for so long; default "
+	 "no",
+	 0, KIND_TIME, .at = AT_ADDRESS(failback_ms), .least = 1000, .most = 3600000, .none = "no"},
+	{"hold",
+	 "500ms to 10m, default 3s: the holder has so long to bring back what serves the address, "
+	 "before another node takes over",
+	 0, KIND_TIME, .at = AT_ADDRESS(hold_ms), .least = 500, .most = 600000},
+	{0},
+};
+
+/* What a new entry has that says nothing. */
+static void set_defaults(struct parser *parser)
+{
+	struct cluster *cluster = parser->cluster;
+
+	if (parser->section == SECTION_NODE) {
+		node(parser)->id = (uint16_t)cluster->node_count;
+	} else if (parser->section == SECTION_ADDRESS) {
+		struct cluster_address *entry = &cluster->address[cluster->address_count - 1];
+		entry->id = (uint16_t)cluster->address_count;
+		entry->hold_ms = ADDRESS_HOLD_MS;
+	} else {
+		struct cluster_share *entry = &cluster->share[cluster->share_count - 1];
+		entry->id = (uint16_t)cluster->share_count;
+		entry->host = parser->site_host;
+		share_defaults(entry);
+	}
+}
+
+/* Of a key at the top of the file; 0: it is not there. */
+static int top_line(const struct parser *parser, const char *key)
+{
+	return key_line(top_keys, parser->key_line[SECTION_TOP], key);
+}
+
+/* `flag`: where struct cluster_node says that a node is one of those. */
+static void mark_nodes(struct parser *parser, const struct place *place, const struct words *names,
+		       size_t flag)
+{
+	for (size_t i = 0; i < names->count; i++) {
+		const char *name = names->word[i];
+		const struct cluster_node *found = cluster_find_node(parser->cluster, name);
+		bool *marked = found ? (bool *)((char *)(uintptr_t)found + flag) : NULL;
+		if (!found)
+			place_expected(place, name, "the name of a node");
+		else if (*marked)
+			place_wrong(place, "found \"%s\" a second time, expected once", name);
+		else
+			*marked = true;
+	}
+}
+
+static void resolve_voters(struct parser *parser)
+{
+	const struct place place = {parser->report, parser->file, top_line(parser, "voters"),
+				    "voters"};
+
+	mark_nodes(parser, &place, &parser->voters, AT_NODE(voter));
+	parser->cluster->voter_count = parser->voters.count;
+	if (place.line > 0 && parser->voters.count % 2 == 0)
+		place_wrong(&place,
+			    "found %zu nodes, expected an odd number: an even one survives no more "
+			    "losses",
+			    parser->voters.count);
+}
+
+/* Nobody but the data nodes, unless the file says so: the others are open to the world. */
+static void resolve_operators(struct parser *parser)
+{
+	struct cluster *cluster = parser->cluster;
+	const struct place place = {parser->report, parser->file, top_line(parser, "operators"),
+				    "operators"};
+
+	for (size_t i = 0; place.line == 0 && i < cluster->node_count; i++)
+		cluster->node[i].operates = strcmp(cluster->node[i].role, "data") == 0;
+	mark_nodes(parser, &place, &parser->operators, AT_NODE(operates));
+}
+
+static void resolve_addresses(struct parser *parser)
+{
+	struct cluster *cluster = parser->cluster;
+	for (size_t i = 0; i < cluster->address_count; i++) {
+		struct cluster_address *entry = &cluster->address[i];
+		struct place place = {parser->report, parser->file, parser->prefer[i].line,
+				      "prefer"};
+		if (place.line == 0)
+			continue;
+		entry->prefer = cluster_find_node(cluster, parser->prefer[i].text);
+		if (!entry->prefer)
+			place_expected(&place, parser->prefer[i].text, "the name of a node");
+		else if (entry->role[0] && entry->prefer->role[0] &&
+			 strcmp(entry->prefer->role, entry->role) != 0)
+			place_wrong(&place, "found node \"%s\" of role %s, expected one of role %s",
+				    entry->prefer->name, entry->prefer->role, entry->role);
+	}
+}
+
+struct cluster_address *cluster_data_address(struct parser *parser, const struct reference *wanted,
+					     const char *key)
+{
+	const struct place place = {parser->report, parser->file, wanted->line, key};
+
+	if (wanted->line == 0)
+		return NULL;
+	struct cluster_address *entry =
+		(struct cluster_address *)cluster_find_address(parser->cluster, wanted->text);
+	if (!entry)
+		place_expected(&place, wanted->text, "the name of a service address");
+	else if (entry->role[0] && strcmp(entry->role, "data") != 0)
+		place_wrong(&place, "found address \"%s\" of role %s, expected one of role data",
+			    entry->name, entry->role);
+	else
+		return entry;
+	return NULL;
+}
+
+static void resolve_database(struct parser *parser)
+{
+	struct cluster_address *entry = cluster_data_address(parser, &parser->database, "database");
+
+	if (entry)
+		entry->database = true;
+}
+
+/* Every IPv4 address belongs to one node or service address. */
+static void check_addresses(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+	size_t count = cluster->node_count + cluster->address_count;
+	for (size_t i = 0; i < count; i++) {
+		for (size_t j = 0; j <= i; j++) {
+			bool i_node = i < cluster->node_count, j_node = j < cluster->node_count;
+			size_t i_at = i_node ? i : i - cluster->node_count,
+			       j_at = j_node ? j : j - cluster->node_count;
+			uint32_t mine = i_node ? cluster->node[i_at].address.address.s_addr
+					       : cluster->address[i_at].address.address.s_addr;
+			uint32_t other = j_node ? cluster->node[j_at].address.address.s_addr
+						: cluster->address[j_at].address.address.s_addr;
+			if (i == j || mine == 0 || mine != other)
+				continue;
+			config_report_add(
+				parser->report, parser->file,
+				i_node ? parser->entry_line[SECTION_NODE][i_at]
+				       : parser->entry_line[SECTION_ADDRESS][i_at],
+				"address: found the same as of %s %s, expected addresses to differ",
+				j_node ? "node" : "address",
+				j_node ? cluster->node[j_at].name : cluster->address[j_at].name);
+			break;
+		}
+	}
+}
+
+static void check_addresses6(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+
+	for (size_t i = 0; i < cluster->address_count; i++) {
+		const struct cluster_address *entry = &cluster->address[i];
+		if (entry->address6.length == 0)
+			continue;
+		if (strcmp(entry->role, "data") == 0)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_ADDRESS][i],
+					  "address6: found one of role data, expected none: the "
+					  "file service speaks IPv4 only");
+		for (size_t j = 0; j < i; j++)
+			if (memcmp(&entry->address6.address, &cluster->address[j].address6.address,
+				   sizeof(entry->address6.address)) == 0)
+				config_report_add(
+					parser->report, parser->file,
+					parser->entry_line[SECTION_ADDRESS][i],
+					"address6: found the same as of address %s, expected "
+					"addresses to differ",
+					cluster->address[j].name);
+	}
+}
+
+/* A router that a node cannot reach directly is none. */
+static void check_gateway(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+	const struct place place = {parser->report, parser->file, top_line(parser, "gateway"),
+				    "gateway"};
+
+	for (size_t i = 0; place.line > 0 && i < cluster->node_count; i++) {
+		const struct cluster_node *entry = &cluster->node[i];
+		uint32_t mask = entry->address.length ? ~0U << (32 - entry->address.length) : 0;
+		if (((ntohl(entry->address.address.s_addr) ^ ntohl(cluster->gateway.s_addr)) &
+		     mask) == 0)
+			continue;
+		place_wrong(&place, "expected an address in the network of node %s", entry->name);
+		return;
+	}
+}
+
+/* Those of the file itself; that of a machine's watchdog is looked at with its profile. */
+static void check_timers(struct parser *parser)
+{
+	struct cluster *cluster = parser->cluster;
+	struct place place = {parser->report, parser->file, top_line(parser, "drbd-timeout"),
+			      "drbd-timeout"};
+	struct timers timers;
+	struct timers_rule rule[TIMERS_RULES_MAX];
+
+	if (cluster->timers.drbd_timeout == 0)
+		cluster->timers.drbd_timeout = timers_drbd_timeout(cluster->timers.lease);
+	timers_derive(&timers, cluster, 0);
+	size_t count = timers_rules(&timers, rule);
+	for (size_t i = 0; i < count; i++) {
+		if (rule[i].holds)
+			continue;
+		if (place.line == 0) {
+			place.line = top_line(parser, "lease");
+			place.key = "lease";
+		}
+		place_wrong(&place, "%s: %s = %ums, %s = %ums, expected %s", rule[i].why,
+			    rule[i].left, rule[i].left_ms, rule[i].right, rule[i].right_ms,
+			    rule[i].strict ? "the first below the second"
+					   : "the first no more than the second");
+	}
+	for (size_t i = 0; i < cluster->address_count; i++) {
+		const struct cluster_address *entry = &cluster->address[i];
+		if (entry->failback_ms && entry->failback_ms < timers.failback_min)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_ADDRESS][i],
+					  "failback: found %ums, expected at least three times "
+					  "the lease, %ums, or no: it would go to and fro",
+					  entry->failback_ms, timers.failback_min);
+	}
+}
+
+static bool share_a_key(const struct cluster_node *a, const struct cluster_node *b)
+{
+	for (size_t i = 0; i < a->key_count; i++)
+		if (cluster_has_key(b, a->key[i]))
+			return true;
+	return false;
+}
+
+static void check_nodes(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+	size_t data = 0;
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cluster_node *entry = &cluster->node[i];
+		bool is_data = strcmp(entry->role, "data") == 0;
+		data += is_data;
+		if (is_data && !entry->disk)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_NODE][i],
+					  "node: found role data without \"disk\", expected one");
+		if (!is_data && entry->role[0] && entry->disk)
+			config_report_add(
+				parser->report, parser->file, parser->entry_line[SECTION_NODE][i],
+				"node: found \"disk\" in role %s, expected it in role data only",
+				entry->role);
+		for (size_t j = 0; j < i; j++) {
+			if (!share_a_key(entry, &cluster->node[j]))
+				continue;
+			config_report_add(
+				parser->report, parser->file, parser->entry_line[SECTION_NODE][i],
+				"key: found the same as of node %s, expected a key of its own",
+				cluster->node[j].name);
+			break;
+		}
+	}
+	if (cluster->node_count > 0 && (data < 1 || data > 2))
+		config_report_add(parser->report, parser->file, 0,
+				  "found %zu nodes of role data, expected 1 or 2", data);
+	if (cluster->node_count == 0)
+		config_report_add(parser->report, parser->file, 0,
+				  "found no nodes, expected [node NAME]");
+}
+
+struct cluster *cluster_parse(struct arena *arena, const char *file, const char *text, size_t size,
+			      struct config_report *report)
+{
+	size_t before = report->seen;
+	struct cluster *cluster = arena_alloc(arena, sizeof(*cluster));
+	struct parser *parser = arena_alloc(arena, sizeof(*parser));
+	if (!cluster || !parser) {
+		config_report_add(report, file, 0, "out of memory");
+		return NULL;
+	}
+	cluster->gossip_port = GOSSIP_PORT_DEFAULT;
+	cluster->ssh_port = SSH_PORT_DEFAULT;
+	cluster->balance = "least-connection";
+	cluster->acme = "";
+	cluster->timers = (struct cluster_timers){
+		.lease = LEASE_MS, .nfs_lease = NFS_LEASE_MS, .nfs_grace = NFS_GRACE_MS};
+	*parser = (struct parser){.arena = arena,
+				  .report = report,
+				  .file = file,
+				  .cluster = cluster,
+				  .section_line = 1};
+
+	struct lines lines;
+	struct line line;
+	bool skipping = false;
+	if (!lines_init(&lines, arena, report, file, text, size))
+		return NULL;
+	while (lines_next(&lines, &line)) {
+		if (line.kind == LINE_SECTION)
+			skipping = !cluster_section_begin(parser, &line);
+		if (line.kind == LINE_SECTION && !skipping)
+			set_defaults(parser);
+		else if (!skipping)
+			cluster_key_set(parser, &line);
+	}
+	cluster_keys_end(parser);
+
+	resolve_voters(parser);
+	resolve_operators(parser);
+	resolve_addresses(parser);
+	resolve_database(parser);
+	shares_resolve(parser);
+	check_addresses(parser);
+	check_addresses6(parser);
+	check_nodes(parser);
+	check_gateway(parser);
+	check_timers(parser);
+	return report->seen == before ? cluster : NULL;
+}
+
+/* ---- node.conf */
+
+#undef AT
+#define AT(member) offsetof(struct node_identity, member)
+
+const struct key identity_keys[] = {
+	{"name", "which [node NAME] of cluster.conf this machine is", REQUIRED, KIND_NAME,
+	 .at = AT(name)},
+	{"secret-key", "what supervisor keygen made; its public half is the node's `key`", REQUIRED,
+	 KIND_KEY, .at = AT(secret_key)},
+	{"database-key",
+	 "of data and php nodes, the same on all: the databases' passwords are made of it", 0,
+	 KIND_KEY, .at = AT(database_key)},
+	{"mail-password", "of data nodes: that of the user in `mail-relay`", .kind = KIND_OWN},
+	{"acme-eab",
+	 "of data nodes: KEYID:KEY, if the `acme` server wants an external account binding",
+	 .kind = KIND_OWN},
+	{0},
+};
+
+/* All of the line, blanks included; in quotes as elsewhere, where it has a # after a blank. */
+static bool set_password(const struct place *place, const char *value,
+			 char out[MAIL_PASSWORD_BYTES])
+{
+	const size_t length = strlen(value);
+	const bool quoted = length > 2 && strchr("\"'", *value) && value[length - 1] == *value;
+	size_t used = 0;
+
+	if (length >= MAIL_PASSWORD_BYTES)
+		return place_wrong(place, "found more than %d bytes", MAIL_PASSWORD_BYTES - 1);
+	for (size_t i = quoted; i < length - quoted; i++) {
+		if (quoted && *value == '"' && value[i] == '\\' && i + 2 < length)
+			i++;
+		out[used++] = value[i];
+	}
+	out[used] = '\0';
+	return true;
+}
+
+/* The value is a secret: no message repeats it. */
+static bool set_acme_eab(const struct place *place, const char *value, char out[ACME_EAB_BYTES])
+{
+	const size_t id = strcspn(value, ": \t\"'");
+	const char *key = value[id] == ':' ? value + id + 1 : "";
+	const size_t length = strspn(key, ALPHANUMERIC "-_");
+
+	if (id == 0 || length == 0 || key[length + strspn(key + length, "=")] ||
+	    id + 1 + length >= ACME_EAB_BYTES)
+		return place_wrong(
+			place,
+			"found something else, expected KEYID:KEY with the key in base64url");
+	memcpy(out, value, id + 1 + length); /* without padding, which uacme refuses */
+	return true;
+}
+
+bool node_identity_parse(struct node_identity *identity, const char *file, const char *text,
+			 size_t size, struct config_report *report)
+{
+	size_t before = report->seen;
+	int key_lines[TABLE_KEYS_MAX] = {0};
+	struct arena arena = {0};
+	struct lines lines;
+	struct line line;
+
+	memset(identity, 0, sizeof(*identity));
+	bool good = lines_init(&lines, &arena, report, file, text, size);
+	while (good && lines_next(&lines, &line)) {
+		const struct place place = {report, file, line.number, line.key};
+		const struct key *key = key_find(
+			identity_keys, &line, &place,
+			", expected name, secret-key, database-key, mail-password or acme-eab",
+			key_lines);
+		if (key && strcmp(key->name, "acme-eab") == 0)
+			set_acme_eab(&place, line.value, identity->acme_eab);
+		else if (key && key->kind == KIND_OWN)
+			set_password(&place, line.value, identity->mail_password);
+		else if (key)
+			key_set(key, &place, line.value, (char *)identity + key->at);
+		sodium_memzero((char *)(uintptr_t)line.value, strlen(line.value));
+	}
+	for (const struct key *key = identity_keys; good && key->name; key++)
+		if (key->flags & REQUIRED && key_lines[key - identity_keys] == 0)
+			config_report_add(report, file, 0, "found no key \"%s\", expected one",
+					  key->name);
+	/* A copy without carriage returns has the secret in it, too. */
+	if (good && (lines.text < text || lines.text > text + size))
+		sodium_memzero((char *)(uintptr_t)lines.text, lines.size);
+	arena_free(&arena);
+	if (report->seen != before)
+		sodium_memzero(identity, sizeof(*identity));
+	return report->seen == before;
+}

@@ -1,0 +1,197 @@
+#include "src/clusterfile/sections.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "src/syntax/host.h"
+#include "src/syntax/values.h"
+
+#define WORDS_MAX 2048 /* of all lines of a key */
+
+static const struct {
+	const char *name; /* in messages */
+	const struct key *keys;
+	uint8_t parts; /* what its keys belong to, unless they say something else */
+	/* Its entries in struct cluster, each of which begins with its name. */
+	size_t first, bytes, count, most;
+} sections[SECTIONS] = {
+	[SECTION_TOP] = {"the top", top_keys, PART(CLUSTER_SETTINGS)},
+	[SECTION_NODE] = {"node", node_keys, PART(CLUSTER_NODES), offsetof(struct cluster, node),
+			  sizeof(struct cluster_node), offsetof(struct cluster, node_count),
+			  CLUSTER_NODES_MAX},
+	[SECTION_ADDRESS] = {"address", address_keys, PART(CLUSTER_ADDRESSES),
+			     offsetof(struct cluster, address), sizeof(struct cluster_address),
+			     offsetof(struct cluster, address_count), CLUSTER_ADDRESSES_MAX},
+	[SECTION_SHARE] = {"share", share_keys, PART(CLUSTER_SHARES),
+			   offsetof(struct cluster, share), sizeof(struct cluster_share),
+			   offsetof(struct cluster, share_count), CLUSTER_SHARES_MAX},
+};
+
+/* How many entries of the present section's kind there are, this one included. */
+static size_t *entries(struct parser *parser)
+{
+	return (size_t *)((char *)parser->cluster + sections[parser->section].count);
+}
+
+static void *entry(struct parser *parser, size_t index)
+{
+	return (char *)parser->cluster + sections[parser->section].first +
+	       index * sections[parser->section].bytes;
+}
+
+/* The struct that the present section describes. */
+static void *present(struct parser *parser)
+{
+	return parser->section == SECTION_TOP ? parser->cluster
+					      : entry(parser, *entries(parser) - 1);
+}
+
+static bool add_words(struct parser *parser, const struct key *key, const struct place *place,
+		      const char *value, struct words *to)
+{
+	struct words words;
+
+	if (key_is_none(key, value))
+		return true;
+	if (!words_split(parser->arena, place, value, &words) ||
+	    !key_words_good(key, place, &words))
+		return false;
+	for (size_t i = 0; i < words.count; i++)
+		if (!cluster_add_word(parser, place, to, words.word[i]))
+			return false;
+	return true;
+}
+
+static bool set_value(struct parser *parser, const struct key *key, const struct place *place,
+		      const struct line *line)
+{
+	void *field = (char *)present(parser) + key->at;
+	const bool list = (key->each || key->flags & COMMAS) && !line->was_quoted;
+	const char *value = list ? list_without_commas(parser->arena, line->value) : line->value;
+
+	if (!value)
+		return place_wrong(place, "out of memory");
+	if (!value[strspn(value, " \t")])
+		return place_expected(place, line->value, "a value");
+	return key->set	   ? key->set(parser, place, value)
+	       : key->each ? add_words(parser, key, place, value, field)
+			   : key_set(key, place, value, field);
+}
+
+/*
+ * What a part of the file says is the sum of its lines' digests: so their order does not count, nor
+ * comments, nor blanks; that of the sections does.
+ */
+static void note(struct parser *parser, uint8_t parts, const char *key, const char *value)
+{
+	const size_t place[] = {parser->section,
+				parser->section == SECTION_TOP ? 0 : *entries(parser)};
+	uint64_t digest[DIGEST_BYTES / sizeof(uint64_t)];
+	crypto_generichash_state state;
+
+	crypto_generichash_init(&state, NULL, 0, sizeof(digest));
+	crypto_generichash_update(&state, (const uint8_t *)place, sizeof(place));
+	crypto_generichash_update(&state, (const uint8_t *)key, strlen(key) + 1);
+	crypto_generichash_update(&state, (const uint8_t *)value, strlen(value));
+	crypto_generichash_final(&state, (uint8_t *)digest, sizeof(digest));
+	for (size_t part = 0; part < CLUSTER_PARTS; part++)
+		for (size_t i = 0; parts >> part & 1 && i < sizeof(digest) / sizeof(*digest); i++)
+			parser->cluster->part[part][i] += digest[i];
+}
+
+/* A site's section is called by its main host name. */
+static bool name_site(struct parser *parser, const struct place *place, const char *text,
+		      char name[NAME_BYTES])
+{
+	char host[HOST_BYTES];
+
+	if (!site_name(text, name))
+		return value_host(place, text, host);
+	if (host_normalize(text, host))
+		text = host;
+	if (strlen(text) > SITE_HOST_MAX)
+		return place_expected(place, text,
+				      "at most %d characters, which a certificate's subject holds; "
+				      "longer host names belong into the key \"names\"",
+				      SITE_HOST_MAX);
+	parser->site_host = arena_strndup(parser->arena, text, strlen(text));
+	return parser->site_host || place_wrong(place, "out of memory");
+}
+
+static bool add_entry(struct parser *parser, const struct place *place, const char *name)
+{
+	size_t *count = entries(parser);
+	char checked[NAME_BYTES];
+
+	if (parser->section == SECTION_SHARE ? !name_site(parser, place, name, checked)
+					     : !value_name(place, name, checked))
+		return false;
+	for (size_t i = 0; i < *count; i++)
+		if (strcmp(entry(parser, i), checked) == 0)
+			return place_wrong(place,
+					   "found \"%s\" a second time, expected names to differ",
+					   name);
+	if (*count == sections[parser->section].most)
+		return place_wrong(place, "found one more than the maximum");
+	parser->entry_line[parser->section][*count] = place->line;
+	memcpy(entry(parser, *count), checked, sizeof(checked));
+	++*count;
+	return true;
+}
+
+bool cluster_section_begin(struct parser *parser, const struct line *line)
+{
+	struct place place = {parser->report, parser->file, line->number, line->key};
+
+	cluster_keys_end(parser);
+	for (size_t i = SECTION_NODE; i < SECTIONS; i++) {
+		if (strcmp(sections[i].name, line->key) != 0 &&
+		    (i != SECTION_SHARE || strcmp(line->key, "site") != 0))
+			continue;
+		parser->section = (enum section_kind)i;
+		if (!add_entry(parser, &place, line->value))
+			return false;
+		parser->section_line = line->number;
+		memset(parser->key_line[i], 0, sizeof(parser->key_line[i]));
+		/* That it is there counts as well. */
+		note(parser, sections[i].parts, "", present(parser));
+		return true;
+	}
+	place.key = "section";
+	return place_expected(&place, line->key, "node, address or share");
+}
+
+bool cluster_add_word(struct parser *parser, const struct place *place, struct words *words,
+		      const char *text)
+{
+	if (words->count == WORDS_MAX)
+		return place_wrong(place, "found more than %d words, expected fewer", WORDS_MAX);
+	return words_add(parser->arena, words, arena_strndup(parser->arena, text, strlen(text))) ||
+	       place_wrong(place, "out of memory");
+}
+
+void cluster_key_set(struct parser *parser, const struct line *line)
+{
+	const struct place place = {parser->report, parser->file, line->number, line->key};
+	char where[24];
+
+	snprintf(where, sizeof(where), " in %s", sections[parser->section].name);
+	const struct key *key = key_find(sections[parser->section].keys, line, &place, where,
+					 parser->key_line[parser->section]);
+	if (key && set_value(parser, key, &place, line))
+		note(parser, key->parts ? key->parts : sections[parser->section].parts, key->name,
+		     line->value);
+}
+
+void cluster_keys_end(struct parser *parser)
+{
+	const struct key *keys = sections[parser->section].keys;
+
+	for (size_t i = 0; parser->section_line > 0 && keys[i].name; i++)
+		if (keys[i].flags & REQUIRED && parser->key_line[parser->section][i] == 0)
+			config_report_add(parser->report, parser->file, parser->section_line,
+					  "%s: found no key \"%s\", expected one",
+					  sections[parser->section].name, keys[i].name);
+	parser->section_line = 0;
+}

@@ -1,0 +1,54 @@
+/*
+ * How cluster.conf is read: cluster.c has the keys of its top, of [node NAME] and of [address
+ * NAME], share.c those of [share NAME].
+ */
+#ifndef SUPERVISOR_CLUSTERFILE_SECTIONS_H
+#define SUPERVISOR_CLUSTERFILE_SECTIONS_H
+
+#include "src/config/cluster.h"
+#include "src/syntax/keys.h"
+
+enum section_kind { SECTION_TOP, SECTION_NODE, SECTION_ADDRESS, SECTION_SHARE, SECTIONS };
+
+/* A value that names something which may come later in the file: looked up at its end. */
+struct reference {
+	int line; /* 0: not given */
+	const char *text;
+};
+
+struct parser {
+	struct arena *arena;
+	struct config_report *report;
+	const char *file;
+	struct cluster *cluster;
+
+	enum section_kind section;
+	int section_line;      /* 0: in no section, or in one that was refused */
+	const char *site_host; /* the main host name of the latest [share NAME] */
+	struct words voters, operators;
+	int entry_line[SECTIONS][CLUSTER_NODES_MAX]; /* where each node, address, share begins */
+	int key_line[SECTIONS][TABLE_KEYS_MAX]; /* of the keys of the latest section of each kind */
+	struct reference prefer[CLUSTER_ADDRESSES_MAX], share_address[CLUSTER_SHARES_MAX];
+	struct reference database;
+};
+
+#define PART(part) (uint8_t)(1u << (part))
+
+#define BALANCE_WORDS "least-connection sticky"
+
+/* Takes a line of the present section. What is wrong is reported. */
+void cluster_key_set(struct parser *parser, const struct line *line);
+/* Adds a word to those of this and earlier lines of the same key. */
+bool cluster_add_word(struct parser *parser, const struct place *place, struct words *words,
+		      const char *text);
+/* The present section ends: are its required keys there? */
+void cluster_keys_end(struct parser *parser);
+/* The service address that the key names, which must be one of role data; NULL: none, or reported.
+ */
+struct cluster_address *cluster_data_address(struct parser *parser, const struct reference *wanted,
+					     const char *key);
+/* Begins the section of a new node, address or share; false: it is refused, and its keys are to be
+ * skipped. */
+bool cluster_section_begin(struct parser *parser, const struct line *line);
+
+#endif

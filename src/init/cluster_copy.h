@@ -1,0 +1,14 @@
+/*
+ * RUN/cluster/cluster.conf: what the supervising process has read, and so what its workers go by.
+ * The file itself may be another one already, and a cage would keep them from that: Landlock knows
+ * files, and editors put a new one in an old one's place. A directory lets new ones in.
+ */
+#ifndef SUPERVISOR_INIT_CLUSTER_COPY_H
+#define SUPERVISOR_INIT_CLUSTER_COPY_H
+
+#include "src/init/supervise.h"
+
+/* Without a cluster there is none. What goes wrong is said. */
+void cluster_copy_write(const struct supervisor *supervisor);
+
+#endif

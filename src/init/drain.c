@@ -1,0 +1,87 @@
+#include "src/init/drain.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "src/base/log.h"
+#include "src/process/clients.h"
+#include "src/init/cluster.h"
+#include "src/init/instance.h"
+
+/* Until all siblings have heard that this node is not ready, and whom they had sent here just
+ * before is connected; as long as turn-away.service waits. */
+#define HEARD_MS 600
+/* The kernel does not tell when the last client goes. */
+#define LOOK_MS 200
+
+static struct {
+	uint64_t look_ms; /* not before; 0: it does not drain */
+	bool timed;	  /* and then; else after the next event that is later */
+	char awaits[SERVICE_NAME_BYTES + 64];
+} watch;
+
+static bool has_clients(const struct instance *instance)
+{
+	for (size_t i = 0; i < instance->def->listen_count; i++) {
+		const struct listen_def *listen = &instance->def->listen[i];
+		int clients = clients_remote(listen);
+		if (clients < 0)
+			log_warn("%s: clients of %s", instance->def->name, listen->text);
+		if (clients != 0)
+			return true; /* or not known */
+	}
+	return false;
+}
+
+/* Members of a pool have their sockets in common. */
+static void look(struct supervisor *sv)
+{
+	watch.awaits[0] = '\0';
+	for (size_t i = 0; i < sv->count; i++) {
+		int pool = sv->node[i].pool;
+		if (!life_is_active(&sv->service[i].life) || !has_clients(sv->instance[i]))
+			continue;
+		snprintf(watch.awaits, sizeof(watch.awaits), "%s answers who is connected to it",
+			 sv->instance[pool >= 0 ? (size_t)pool : i]->def->name);
+		return;
+	}
+	if (cluster_leave_pair(sv))
+		cluster_drained();
+	else
+		snprintf(watch.awaits, sizeof(watch.awaits), "its disk leaves the pair");
+}
+
+static bool is_under_way(void)
+{
+	return cluster_view()->node.drain == DRAIN_ON;
+}
+
+void drain_follow(struct supervisor *sv)
+{
+	const uint64_t now_ms = loop_now_ms();
+
+	if (!cluster_is_draining()) {
+		memset(&watch, 0, sizeof(watch));
+		return;
+	}
+	if (watch.look_ms == 0) {
+		watch.look_ms = now_ms + HEARD_MS;
+		snprintf(watch.awaits, sizeof(watch.awaits),
+			 "the others are told to turn elsewhere");
+	}
+	watch.timed = is_under_way() && sv->goal == GOAL_RUN && !cluster_holds_any();
+	if (!watch.timed || now_ms < watch.look_ms)
+		return;
+	watch.look_ms = now_ms + LOOK_MS;
+	look(sv);
+}
+
+const char *drain_awaits(void)
+{
+	return is_under_way() ? watch.awaits : "";
+}
+
+uint64_t drain_next_ms(void)
+{
+	return is_under_way() && watch.timed ? watch.look_ms : cluster_view()->drain_ms;
+}

@@ -1,0 +1,62 @@
+#include "src/kernel/disks.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SERIAL_BYTES 256
+
+static bool is_blank(char c)
+{
+	return c == ' ' || c == '\n' || c == '\0';
+}
+
+static bool has_serial(const char *directory, const char *disk, const char *serial)
+{
+	/* Of SCSI disks, which SATA ones look like, a page as the disk sent it: four bytes of
+	 * header (SPC-4, "Unit Serial Number VPD page"). */
+	static const struct {
+		const char *file;
+		size_t header;
+	} places[] = {{"serial", 0}, {"device/serial", 0}, {"device/vpd_pg80", 4}};
+	char path[PATH_MAX], found[SERIAL_BYTES];
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		snprintf(path, sizeof(path), "%s/%s/%s", directory, disk, places[i].file);
+		int fd = open(path, O_RDONLY | O_CLOEXEC);
+		if (fd < 0)
+			continue;
+		ssize_t end = read(fd, found, sizeof(found)), begin = (ssize_t)places[i].header;
+		close(fd);
+		while (begin < end && is_blank(found[end - 1]))
+			end--;
+		while (begin < end && is_blank(found[begin]))
+			begin++;
+		if (begin < end && (size_t)(end - begin) == strlen(serial) &&
+		    memcmp(found + begin, serial, strlen(serial)) == 0)
+			return true;
+	}
+	return false;
+}
+
+int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_BYTES])
+{
+	DIR *dir = opendir(directory);
+	struct dirent *entry;
+	int result = -1;
+
+	if (!dir)
+		return -1;
+	while (result < 0 && (entry = readdir(dir)))
+		if (entry->d_name[0] != '.' && strlen(entry->d_name) < DISKS_NAME_BYTES &&
+		    has_serial(directory, entry->d_name, serial)) {
+			strcpy(name, entry->d_name);
+			result = 0;
+		}
+	closedir(dir);
+	return result;
+}

@@ -1,0 +1,13 @@
+/*
+ * Which disk is meant by a serial number: of virtio, SCSI, SATA and NVMe disks, each of which the
+ * kernel shows in another way.
+ */
+#ifndef SUPERVISOR_KERNEL_DISKS_H
+#define SUPERVISOR_KERNEL_DISKS_H
+
+#define DISKS_NAME_BYTES 64
+
+/* Its name, such as "vda". `directory`: /sys/block. -1: there is none. */
+int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_BYTES]);
+
+#endif

@@ -1,0 +1,93 @@
+#include "src/machine/image.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/loop.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/base/small_file.h"
+#include "src/kernel/modules.h"
+
+#define USR	    "/image/usr"
+#define MEMORY	    "/image/memory"
+#define LOOP	    "/dev/loop0"
+#define BLOCK_BYTES 4096 /* a page, to which the file is padded */
+
+size_t image_machine_mib(const char *zoneinfo, size_t page_bytes)
+{
+	static const char key[] = " present ";
+	uint64_t pages = 0;
+
+	for (const char *at = zoneinfo; (at = strstr(at, key));) {
+		at += strlen(key);
+		pages += strtoull(at, NULL, 10);
+	}
+	/* The first MiB has a hole, and the firmware keeps some pages. */
+	return (size_t)((pages * page_bytes + (1u << 20) - 1) >> 20);
+}
+
+static void judge_memory(void)
+{
+	static char zones[32768];
+	char needs[16];
+
+	small_file_read(AT_FDCWD, MEMORY, needs, sizeof(needs));
+	size_t needed = strtoul(needs, NULL, 10);
+	if (needed == 0)
+		return;
+	small_file_read(AT_FDCWD, "/proc/zoneinfo", zones, sizeof(zones));
+	size_t has = image_machine_mib(zones, (size_t)sysconf(_SC_PAGESIZE));
+	if (has > 0 && has < needed)
+		log_warnx("this image needs %zu MiB of memory, the machine has %zu", needed, has);
+}
+
+/* The device goes when it is unmounted. */
+static int attach(const char *device, const char *path)
+{
+	struct loop_config config = {
+		.block_size = BLOCK_BYTES,
+		.info = {.lo_flags = LO_FLAGS_READ_ONLY | LO_FLAGS_AUTOCLEAR},
+	};
+	int loop = open(device, O_RDONLY | O_CLOEXEC);
+	int file = open(path, O_RDONLY | O_CLOEXEC);
+	int saved;
+
+	config.fd = (uint32_t)file;
+	if (loop < 0 || file < 0 || ioctl(loop, LOOP_CONFIGURE, &config) < 0) {
+		saved = errno;
+		if (loop >= 0)
+			close(loop);
+		loop = -1;
+		errno = saved;
+	}
+	saved = errno;
+	if (file >= 0)
+		close(file);
+	errno = saved;
+	return loop;
+}
+
+void image_open(void)
+{
+	judge_memory();
+	if (access(USR, F_OK) < 0)
+		return;
+	/* Each says what went wrong. */
+	if (modules_load("loop") < 0 || modules_load("squashfs") < 0)
+		return;
+	int loop = attach(LOOP, USR);
+	if (loop < 0) {
+		log_warn("%s as %s", USR, LOOP);
+		return;
+	}
+	if (mount(LOOP, "/usr", "squashfs", MS_RDONLY | MS_NODEV | MS_NOSUID, NULL) < 0)
+		log_warn("mount %s on /usr", USR);
+	close(loop);
+}

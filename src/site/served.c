@@ -1,0 +1,35 @@
+#include "src/site/served.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool served_is_kept(const char *name)
+{
+#define NAME(name) name,
+	static const char *const kept[] = {SHARE_PRESENT(NAME) SHARE_PAST(NAME)};
+
+	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)
+		if (strcmp(kept[i], name) == 0)
+			return true;
+	return false;
+}
+
+int served_open(int fd, const char *name, int flags)
+{
+	return openat(fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | flags);
+}
+
+size_t served_read(int fd, const char *name, char *text, size_t bytes)
+{
+	struct stat st;
+	int file = served_open(fd, name, 0);
+	ssize_t n = file < 0 || fstat(file, &st) < 0 || !S_ISREG(st.st_mode)
+			    ? 0
+			    : read(file, text, bytes);
+
+	if (file >= 0)
+		close(file);
+	return n < 0 ? 0 : (size_t)n;
+}

@@ -1,0 +1,435 @@
+#include "src/site/tree.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "src/site/served.h"
+#include "src/site/staging.h"
+#include "src/base/log.h"
+
+#define COPY_BYTES     (1u << 20)
+#define DIRECTORY_MODE 0755
+/* The web server's group reads each file; one that has not got this bit yet is not complete. */
+#define COMPLETE_MODE 0040
+
+static bool is_dots(const char *name)
+{
+	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+}
+
+int tree_close(int fd, int result)
+{
+	int saved = errno;
+
+	close(fd);
+	errno = saved;
+	return result;
+}
+
+int tree_open(int directory_fd, const char *name)
+{
+	return openat(directory_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* One component of a path. A FIFO in a site must not block the caller. */
+static int open_component(int directory_fd, const char *name, bool last)
+{
+	const int flags = (last ? O_RDONLY : O_PATH) | O_CLOEXEC;
+	struct stat st;
+
+	if (fstat(directory_fd, &st) < 0)
+		return -1;
+	if (st.st_uid == 0 || st.st_uid == geteuid())
+		return openat(directory_fd, name, flags);
+	const int fd = openat(directory_fd, name, flags | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0)
+		return -1;
+	if (fstat(fd, &st) < 0)
+		return tree_close(fd, -1);
+	if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+		return fd;
+	errno = S_ISLNK(st.st_mode) ? ELOOP : ENXIO;
+	return tree_close(fd, -1);
+}
+
+int tree_open_path(const char *path)
+{
+	char name[NAME_MAX + 1];
+	int fd = open(path[0] == '/' ? "/" : ".", O_PATH | O_CLOEXEC);
+
+	for (bool last = false; fd >= 0 && !last;) {
+		const size_t length = strcspn(path, "/");
+		if (length > NAME_MAX) {
+			errno = ENAMETOOLONG;
+			return tree_close(fd, -1);
+		}
+		snprintf(name, sizeof(name), "%.*s", (int)length, path);
+		last = path[length] == '\0';
+		fd = tree_close(fd, open_component(fd, length == 0 && path[0] ? "." : name, last));
+		path += length + !last;
+		if (!last && path[0] == '\0')
+			path = ".";
+	}
+	return fd;
+}
+
+bool tree_has(int directory_fd, const char *name)
+{
+	struct stat st;
+
+	return fstatat(directory_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+int tree_walk(int fd, int depth, void *owner, tree_each *each)
+{
+	if (depth > TREE_DEPTH_MAX) {
+		errno = ELOOP;
+		return -1;
+	}
+	int own = tree_open(fd, "."); /* with a place in it of its own */
+	DIR *dir = own < 0 ? NULL : fdopendir(own);
+	if (!dir)
+		return own < 0 ? -1 : tree_close(own, -1);
+	int result = 0;
+	for (struct dirent *entry; result == 0 && (entry = readdir(dir));)
+		if (!is_dots(entry->d_name))
+			result = each(owner, own, entry->d_name, depth);
+	int saved = errno;
+	closedir(dir);
+	errno = saved;
+	return result;
+}
+
+int tree_walk_below(int directory_fd, const char *name, int depth, void *owner, tree_each *each)
+{
+	int fd = tree_open(directory_fd, name);
+
+	return fd < 0 ? -1 : tree_close(fd, tree_walk(fd, depth + 1, owner, each));
+}
+
+struct removal {
+	int top;	      /* the directory that is being emptied */
+	unsigned long lifted; /* directories that were too deep, and were moved into it */
+};
+
+static int lift(struct removal *removal, int fd, const char *name)
+{
+	char spare[32];
+
+	do
+		snprintf(spare, sizeof(spare), "deep-%lu", removal->lifted++);
+	while (tree_has(removal->top, spare));
+	return renameat(fd, name, removal->top, spare);
+}
+
+/* 0: it is gone. 1: it is a directory. -1 with errno. */
+static int remove_file(int fd, const char *name)
+{
+	if (unlinkat(fd, name, 0) == 0 || errno == ENOENT)
+		return 0;
+	return errno == EISDIR || errno == EPERM ? 1 : -1;
+}
+
+static int remove_one(void *owner, int fd, const char *name, int depth)
+{
+	const int result = remove_file(fd, name);
+
+	if (result <= 0)
+		return result;
+	if (depth == TREE_DEPTH_MAX)
+		return lift(owner, fd, name);
+	if (tree_walk_below(fd, name, depth, owner, remove_one) < 0)
+		return -1;
+	return unlinkat(fd, name, AT_REMOVEDIR);
+}
+
+int tree_remove(int directory_fd, const char *name)
+{
+	int result = remove_file(directory_fd, name);
+	unsigned long lifted;
+
+	if (result <= 0)
+		return result;
+	struct removal removal = {.top = tree_open(directory_fd, name)};
+	if (removal.top < 0)
+		return -1;
+	do {
+		lifted = removal.lifted;
+		result = tree_walk(removal.top, 0, &removal, remove_one);
+	} while (result == 0 && removal.lifted != lifted);
+	return tree_close(removal.top, result) < 0 ? -1
+						   : unlinkat(directory_fd, name, AT_REMOVEDIR);
+}
+
+static int measure_one(void *owner, int fd, const char *name, int depth)
+{
+	struct tree_count *count = owner;
+	struct stat st;
+
+	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	if (S_ISDIR(st.st_mode))
+		return tree_walk_below(fd, name, depth, owner, measure_one);
+	count->files += S_ISREG(st.st_mode) || S_ISLNK(st.st_mode);
+	count->bytes += S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+	return 0;
+}
+
+int tree_measure(int fd, struct tree_count *count)
+{
+	*count = (struct tree_count){0};
+	return tree_walk(fd, 0, count, measure_one);
+}
+
+/* --- copy */
+
+struct copying {
+	struct tree_copy *copy;
+	int from, to; /* the directory that is being copied */
+};
+
+static mode_t final_mode(const struct stat *st)
+{
+	return (st->st_mode & 0755) | COMPLETE_MODE;
+}
+
+static void count(struct tree_copy *copy, off_t bytes)
+{
+	copy->done.files++;
+	copy->done.bytes += (uint64_t)bytes;
+	if (copy->step)
+		copy->step(copy);
+}
+
+static bool is_complete(const struct copying *c, const char *name, const struct stat *from)
+{
+	struct stat to;
+
+	return fstatat(c->to, name, &to, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(to.st_mode) &&
+	       (to.st_mode & 07777) == final_mode(from) && to.st_size == from->st_size &&
+	       to.st_uid == c->copy->owner.uid && to.st_gid == c->copy->owner.gid;
+}
+
+/* A seed may be part of a running site: the file may have become a FIFO, or grow without end. */
+static int fill_file(const struct copying *c, int from_fd, int to_fd, const struct stat *st)
+{
+	struct stat now;
+	ssize_t n = 1;
+
+	if (fstat(from_fd, &now) < 0)
+		return -1;
+	if (!S_ISREG(now.st_mode)) {
+		errno = ENXIO;
+		return -1;
+	}
+	for (off_t left = now.st_size; left > 0 && n > 0; left -= n)
+		n = sendfile(to_fd, from_fd, NULL, left < COPY_BYTES ? (size_t)left : COPY_BYTES);
+	if (n < 0 || fchown(to_fd, c->copy->owner.uid, c->copy->owner.gid) < 0)
+		return -1;
+	return fchmod(to_fd, final_mode(st));
+}
+
+static int copy_file(const struct copying *c, const char *name, const struct stat *st)
+{
+	const int flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
+	int to_fd = openat(c->to, name, flags, 0600);
+
+	if (to_fd < 0 && errno == EEXIST) {
+		if (is_complete(c, name, st))
+			return 0;
+		if (tree_remove(c->to, name) < 0)
+			return -1;
+		to_fd = openat(c->to, name, flags, 0600);
+	}
+	if (to_fd < 0)
+		return -1;
+	int from_fd = served_open(c->from, name, 0);
+	int result = from_fd < 0 ? -1 : fill_file(c, from_fd, to_fd, st);
+	if (from_fd >= 0)
+		tree_close(from_fd, 0);
+	return tree_close(to_fd, result);
+}
+
+static int copy_link(const struct copying *c, const char *name)
+{
+	char target[PATH_MAX];
+	ssize_t n = readlinkat(c->from, name, target, sizeof(target) - 1);
+
+	if (n < 0)
+		return -1;
+	target[n] = '\0';
+	if (tree_remove(c->to, name) < 0 || symlinkat(target, c->to, name) < 0)
+		return -1;
+	return fchownat(c->to, name, c->copy->owner.uid, c->copy->owner.gid, AT_SYMLINK_NOFOLLOW);
+}
+
+static int copy_directory(struct tree_copy *copy, int from_fd, int to_fd, int depth);
+
+static int copy_below(const struct copying *c, const char *name, int depth)
+{
+	struct stat st;
+
+	if (fstatat(c->to, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(st.st_mode) &&
+	    tree_remove(c->to, name) < 0)
+		return -1;
+	if (mkdirat(c->to, name, 0700) < 0 && errno != EEXIST)
+		return -1;
+	int from_fd = tree_open(c->from, name), to_fd = tree_open(c->to, name);
+	int result =
+		from_fd < 0 || to_fd < 0 ? -1 : copy_directory(c->copy, from_fd, to_fd, depth + 1);
+	if (result == 0 && (fchown(to_fd, c->copy->owner.uid, c->copy->owner.gid) < 0 ||
+			    fchmod(to_fd, DIRECTORY_MODE) < 0))
+		result = -1;
+	if (from_fd >= 0)
+		tree_close(from_fd, 0);
+	return to_fd < 0 ? result : tree_close(to_fd, result);
+}
+
+static int copy_one(void *owner, int fd, const char *name, int depth)
+{
+	const struct copying *c = owner;
+	struct stat st;
+	int result;
+
+	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	if (S_ISDIR(st.st_mode)) {
+		result = copy_below(c, name, depth);
+	} else if (S_ISREG(st.st_mode)) {
+		result = copy_file(c, name, &st);
+	} else if (S_ISLNK(st.st_mode)) {
+		result = copy_link(c, name);
+	} else {
+		log_warnx("%s is neither a file, a directory nor a link: left out", name);
+		return 0;
+	}
+	if (result < 0)
+		log_warn("copy %s", name);
+	else if (!S_ISDIR(st.st_mode))
+		count(c->copy, S_ISREG(st.st_mode) ? st.st_size : 0);
+	return result;
+}
+
+/* What was there in an earlier version of the source. */
+static int remove_stray(void *owner, int fd, const char *name, int depth)
+{
+	const struct copying *c = owner;
+	struct stat st;
+
+	(void)depth;
+	if (fstatat(c->from, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		return 0;
+	return errno == ENOENT ? tree_remove(fd, name) : -1;
+}
+
+static int copy_directory(struct tree_copy *copy, int from_fd, int to_fd, int depth)
+{
+	struct copying c = {copy, from_fd, to_fd};
+
+	if (tree_walk(to_fd, depth, &c, remove_stray) < 0)
+		return -1;
+	return tree_walk(from_fd, depth, &c, copy_one);
+}
+
+int tree_copy(int from_fd, int to_fd, struct tree_copy *copy)
+{
+	copy->done = (struct tree_count){0};
+	return copy_directory(copy, from_fd, to_fd, 0);
+}
+
+/* --- move */
+
+enum rank { DIRECTORIES, FILES, ENTRANCES, RANKS };
+
+struct moving {
+	struct tree_merge *merge;
+	int to;
+	enum rank rank; /* what is moved now */
+};
+
+static enum rank rank_of(const char *name, const struct stat *st)
+{
+	if (S_ISDIR(st->st_mode))
+		return DIRECTORIES;
+	return strncmp(name, "index.", strlen("index.")) == 0 ? ENTRANCES : FILES;
+}
+
+static int move_all(struct tree_merge *merge, int from_fd, int to_fd, int depth);
+
+static int merge_directory(const struct moving *m, int fd, const char *name, int depth)
+{
+	int from_fd = tree_open(fd, name), to_fd = tree_open(m->to, name);
+	int result = from_fd < 0 || to_fd < 0 ? -1 : move_all(m->merge, from_fd, to_fd, depth + 1);
+
+	if (from_fd >= 0)
+		tree_close(from_fd, 0);
+	if (to_fd >= 0)
+		tree_close(to_fd, 0);
+	return result < 0 ? -1 : unlinkat(fd, name, AT_REMOVEDIR);
+}
+
+static int move_entry(const struct moving *m, int fd, const char *name)
+{
+	return staging_hand_over(fd, name) < 0 ? -1 : renameat(fd, name, m->to, name);
+}
+
+/* PHP's compiled copy of a file is good for as long as the file's time is the same. */
+static int replace_file(const struct moving *m, int fd, const char *name, const struct stat *from,
+			const struct stat *there)
+{
+	m->merge->replaced++;
+	if (from->st_mtime == there->st_mtime && utimensat(fd, name, NULL, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	/* A page's file of mode 640 has the site's group, not the web server's: it stays private. */
+	if (((from->st_mode | there->st_mode) & S_IROTH) == 0 && from->st_gid != there->st_gid &&
+	    fchownat(fd, name, (uid_t)-1, there->st_gid, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	return move_entry(m, fd, name);
+}
+
+static int move_one(void *owner, int fd, const char *name, int depth)
+{
+	const struct moving *m = owner;
+	struct stat from, there;
+
+	if (fstatat(fd, name, &from, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	if (rank_of(name, &from) != m->rank)
+		return 0;
+	if (fstatat(m->to, name, &there, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? move_entry(m, fd, name) : -1;
+	const bool clash = S_ISDIR(from.st_mode) != S_ISDIR(there.st_mode);
+	if (!clash && S_ISDIR(from.st_mode))
+		return merge_directory(m, fd, name, depth);
+	if (!clash && m->merge->replace)
+		return replace_file(m, fd, name, &from, &there);
+	m->merge->kept++;
+	m->merge->clashes += clash;
+	return tree_remove(fd, name);
+}
+
+static int move_all(struct tree_merge *merge, int from_fd, int to_fd, int depth)
+{
+	struct moving m = {merge, to_fd, DIRECTORIES};
+
+	for (; m.rank < RANKS; m.rank++)
+		if (tree_walk(from_fd, depth, &m, move_one) < 0)
+			return -1;
+	return 0;
+}
+
+int tree_move_in(int from_fd, const char *name, int to_fd, struct tree_merge *merge)
+{
+	int fd = tree_open(from_fd, name);
+
+	if (fd < 0 || tree_close(fd, move_all(merge, fd, to_fd, 0)) < 0 || syncfs(to_fd) < 0)
+		return -1;
+	return unlinkat(from_fd, name, AT_REMOVEDIR);
+}
