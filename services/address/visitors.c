@@ -461,6 +461,23 @@ static bool probe(const struct desk *desk, const struct sibling *sibling,
 	return true;
 }
 
+/* Keeps the clients of an address that is not here: they are probed when it comes back. */
+static void forget_probed(const struct desk *desk, struct sibling *former)
+{
+	bool kept = false;
+
+	for (size_t i = 0; former->told && i < VISITORS_MAX; i++) {
+		struct visitors_slot *slot = &former->told->slot[i];
+		if (slot->seen_ms != 0 && is_here(desk, &slot->visitor.server))
+			slot->seen_ms = 0;
+		kept |= slot->seen_ms != 0;
+	}
+	if (kept)
+		return;
+	free(former->told);
+	former->told = NULL;
+}
+
 /* Some of a round; at its end the time of the next one. */
 static void probe_some(struct desk *desk, uint64_t now_ms)
 {
@@ -489,8 +506,7 @@ static void probe_some(struct desk *desk, uint64_t now_ms)
 	if (++desk->round < PROBES)
 		return;
 	desk->arrived_ms = 0;
-	free(former->told);
-	former->told = NULL;
+	forget_probed(desk, former);
 }
 
 /* ---- the process ---- */

@@ -251,10 +251,11 @@ def test_who_was_being_served_by_a_machine_that_died_is_told(site):
     assert took < DEADLINE_S, "they gave up themselves"
 
 
-@pytest.mark.parametrize("starved", [False, True])
-def test_who_waits_is_told_by_a_holder_that_lost_the_address_and_has_it_again(site, starved):
+@pytest.mark.parametrize("starved, away_s", [(False, 0), (True, 0), (False, 3.5)])
+def test_who_waits_is_told_by_a_holder_that_lost_the_address_and_has_it_again(site, starved, away_s):
     """A busy host can cost a lease for a moment. The connections had ended, in silence, and nobody told who waited at them.
-    On such a host, who is to tell them may not run at all until the address is back."""
+    On such a host, who is to tell them may not run at all until the address is back.
+    A holder probes for three seconds after the address came. If the address was gone again by then, the holder forgot its clients."""
     site.kill("web2")
     web1 = site.nodes["web1"].supervised
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
@@ -264,6 +265,7 @@ def test_who_waits_is_told_by_a_holder_that_lost_the_address_and_has_it_again(si
             assert web1.ctl("kill", "visitors", "STOP").returncode == 0
         site.cut("web1")
         wait_for("it has lost them", lambda: not site.holds("web1") and site.visitors("web1") == 0)
+        time.sleep(away_s)
         site.cut("web1", False)
         site.wait_served("web1")
         assert web1.ctl("kill", "visitors", "CONT").returncode == 0
