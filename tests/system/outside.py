@@ -1,9 +1,13 @@
 """For tests of the services that talk to servers outside of the cluster."""
 
 import base64
+import contextlib
+import os
 import pathlib
 import re
+import signal
 import subprocess
+from collections.abc import Iterator
 
 from supervised import TOP, Supervised, wait_for
 
@@ -25,11 +29,22 @@ def intruder_got(s: Supervised, service: str) -> list[str]:
     return str(found[1]).split()
 
 
+@contextlib.contextmanager
+def stopped(pid: int) -> Iterator[pathlib.Path]:
+    """Yields the process's directory in /proc. A running process may unmap memory while it is read."""
+    process = pathlib.Path(f"/proc/{pid}")
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        wait_for("the process stops", lambda: "State:\tT" in (process / "status").read_text("utf-8"))
+        yield process
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def has_secret_key(s: Supervised, service: str) -> bool:
     """Whether the node's key is in the memory of the service's main process, as text or as bytes."""
     text = pathlib.Path(s.config, "node.conf").read_bytes().split(b"secret-key = ")[1].split()[0]
-    process = pathlib.Path(f"/proc/{s.outside(s.status(service)['pid'])}")
-    with open(process / "mem", "rb", buffering=0) as memory:
+    with stopped(s.outside(s.status(service)["pid"])) as process, open(process / "mem", "rb", buffering=0) as memory:
         for start, end in re.findall(r"^(\w+)-(\w+) rw", (process / "maps").read_text("utf-8"), re.M):
             memory.seek(int(start, 16))
             part = memory.read(int(end, 16) - int(start, 16))

@@ -474,7 +474,8 @@ static void test_all_bars_at_once(void **state)
 	service.cage.on = (1u << CAGE_DEVICES) - 1;
 	if (!user_namespaces_are_to_be_had())
 		service.cage.on &= ~ON(USERS);
-	service.cage.optional = ON(TCP_BIND) | ON(TCP_CONNECT) | ON(DENY_PORTS);
+	service.cage.optional = /* they need a cgroup */
+		ON(TCP_BIND) | ON(TCP_CONNECT) | ON(DENY_PORTS) | ON(TCP_CONNECTIONS);
 	service.cage.protect_proc = "invisible";
 	service.private_tmp = service.private_network = true;
 	service.root = "/";
