@@ -1,13 +1,15 @@
 """A system call that a filter kills for: who made it, which it was and with what, in log, why and status."""
 
 import json
+import ctypes
 import os
 import re
+import struct
 import subprocess
 
 import pytest
 
-from supervised import TOP, Supervised, wait_for
+from supervised import LIBC, TOP, Supervised, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root: the kernel tells nobody else")
 
@@ -19,10 +21,24 @@ def compile_hostile(tmp_path_factory):
     return path
 
 
-def untold(s):
-    """Why this machine's kernel names no call, if it does not."""
-    line = [text for text in s.messages().splitlines() if "denied system calls are not named" in text]
-    return line[0] if line else None
+def kernel_can_name_calls():
+    """Whether a BPF program can be attached where signals are made. The test asks the kernel, not the product."""
+    def bpf(command, attributes):
+        number = {"x86_64": 321, "aarch64": 280}[os.uname().machine]
+        return LIBC.syscall(number, command, attributes.ljust(128, b"\0"), 128)
+
+    load, attach, raw_tracepoint = 5, 17, 17  # linux/bpf.h
+    return_0, licence, name = map(ctypes.create_string_buffer, (struct.pack("<QQ", 0xB7, 0x95), b"GPL", b"signal_generate"))
+    program = bpf(load, struct.pack("=IIQQ", raw_tracepoint, 2, ctypes.addressof(return_0), ctypes.addressof(licence)))
+    link = bpf(attach, struct.pack("=Qi", ctypes.addressof(name), program))
+    for fd in {program, link} - {-1}:
+        os.close(fd)
+    return link >= 0
+
+
+def need_kernel():
+    if not kernel_can_name_calls():
+        pytest.skip("this kernel attaches no BPF program to a tracepoint")
 
 
 def test_a_denied_call_is_named(hostile):
@@ -31,9 +47,8 @@ def test_a_denied_call_is_named(hostile):
     services = {"link": f"start = {hostile} netlink\n{filtered}", "calm": f"start = /bin/true\n{filtered}"}
     with Supervised(services, "log link calm", namespace=True) as s:
         failed = s.wait_state("link", "failed")
-        if untold(s):
-            assert "forbidden system call" in failed["why"]
-            pytest.skip(untold(s))
+        assert "forbidden system call" in failed["why"]
+        need_kernel()
         call = "socket.AF_NETLINK(0x10, 0x3, 0, "
         assert failed["why"].startswith(f"killed for a forbidden system call: {call}")
         assert failed["denied"] == 1 and failed["denied_last"].startswith(call)
@@ -52,8 +67,7 @@ def test_in_a_pid_namespace_of_its_own(hostile, namespace):
                         "private-pid = yes\nkind = oneshot\nrestart = never\n",
                 "dies": f"start = {hostile} x32\nseccomp = @start @basic-io\nprivate-pid = yes\nkind = oneshot\nrestart = never\n"}
     with Supervised(services, "log link dies", namespace=namespace) as s:
-        if untold(s):
-            pytest.skip(untold(s))
+        need_kernel()
         s.wait_state("dies", "failed")
         told = {"dies": " killed for a denied system call: "}
         if "are not told" not in s.messages():
@@ -73,8 +87,7 @@ def test_a_flood_of_them_is_counted_and_not_told(hostile, tmp_path):
     with Supervised({"flood": f"start = /bin/sh {script}\nseccomp = @start @basic-io @identity @file-read @event @clock "
                               "execve clone fork vfork wait4 rt_sigsuspend setpgid\n"}, "log flood", namespace=True) as s:
         s.wait_state("flood", "ready")
-        if untold(s):
-            pytest.skip(untold(s))
+        need_kernel()
         wait_for("its end", lambda: "over" in s.ctl("log", "flood").stdout)
         status = s.wait_state("flood", "ready")
         assert status["denied"] == 300

@@ -190,12 +190,13 @@ def test_what_exceeds_the_quota_changes_nothing(limited, members, why):
 
 
 def test_what_is_there_is_replaced_when_asked_for(site):
-    old = os.stat(site.share / "index.php")
-    code, said = site.fill(SHARE, "--replace", archive=tar(("index.php", "new", {"mtime": int(old.st_mtime)})))
+    yesterday = int(time.time()) - 86400
+    os.utime(site.share / "index.php", (yesterday, yesterday))
+    code, said = site.fill(SHARE, "--replace", archive=tar(("index.php", "new", {"mtime": yesterday})))
     assert code == 0 and "1 took the place of others" in said, said
     assert (site.share / "index.php").read_text() == "new"
     # PHP knows by the time whether its compiled copy is good.
-    assert int(os.stat(site.share / "index.php").st_mtime) != int(old.st_mtime) or time.time() - old.st_mtime < 1
+    assert int(os.stat(site.share / "index.php").st_mtime) > yesterday
 
 
 def test_a_release_becomes_live_by_its_link(site):

@@ -125,11 +125,15 @@ SIGNALS = [signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.S
 def test_a_crash_is_reported_and_is_the_exit_code(namespace, number):
     with Supervised({"sleeper": SLEEPER}, "sleeper", namespace) as s:
         pid = s.wait_state("sleeper", "ready")["pid"]
+        with open(f"/proc/{s.main_pid()}/maps", encoding="utf-8") as maps:
+            base = next(int(line.split("-")[0], 16) for line in maps if os.path.realpath(BINARY) in line)
         os.kill(s.main_pid(), number)
         assert s.process.wait(timeout=DEADLINE_S) == 128 + number
         said = s.messages()
         assert f"supervisor: CRASHED: {number.name} sent by process " in said
-        assert re.search(r"pc 0x[0-9a-f]+ \(the program \+ 0x[0-9a-f]+\)", said) or SANITIZED or "pc 0x" in said
+        pc, offset = (int(found, 16) for found in re.search(r"pc (0x[0-9a-f]+)(?: \(the program \+ (0x[0-9a-f]+)\))?", said).groups("0"))
+        if not SANITIZED:  # which waits in a shared C library
+            assert pc - offset == base and 0 < offset < os.path.getsize(BINARY), said
         version = subprocess.run([BINARY, "version"], capture_output=True, text=True, check=True).stdout.strip()
         assert re.search(rf"supervisor: version {re.escape(version)}, build id (\w+); goal: run; was at: wait or event\n", said)
         if not namespace:

@@ -43,13 +43,15 @@ def web_server():
 
 
 class Programs:
-    """What packages of these sections of image/packages hold, or `only` some of them, with the libraries that they need in one directory."""
+    """What packages of these sections of image/packages hold, or `only` some of them, with the libraries that they need in one directory.
+    `mounted_at`: where the programs' users see the directory `unpacked`, if not in its own place."""
 
-    def __init__(self, place, *sections, only=()):
+    def __init__(self, place, *sections, only=(), mounted_at=None):
         listed = package_list(PACKAGES)
         packages = [package for section in sections for package in listed[section] if not only or package in only]
         self.debs, roots = unpack("+".join([*sections, *only]), packages)
         self.unpacked = self.debs.unpacked
+        self.mounted_at = mounted_at
         self.libraries = pathlib.Path(place, "lib")
         for root in roots:
             for folder in ("lib/x86_64-linux-gnu", "usr/lib/x86_64-linux-gnu"):
@@ -62,9 +64,12 @@ class Programs:
         for path in folder.glob("*.so*") if folder.is_dir() else ():
             link = into / path.name
             if not link.is_symlink():
-                link.symlink_to(path.resolve())
+                link.symlink_to(self.as_seen(path.resolve()))
 
     def find(self, path):
         found = self.debs.find(path)
         assert found, f"no package has {path}"
-        return found[0]
+        return self.as_seen(found[0])
+
+    def as_seen(self, path):
+        return os.path.realpath(path).replace(os.path.realpath(self.unpacked), self.mounted_at, 1) if self.mounted_at else str(path)
