@@ -20,6 +20,7 @@
 #include "src/base/loop.h"
 #include "src/base/socket.h"
 #include "src/config/cluster.h"
+#include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
 #define TELLERS_MAX 8
@@ -62,7 +63,7 @@ struct hearer {
 /* The kernel asks the file servers anew for whatever is needed. */
 static void forget(struct hearer *h)
 {
-	if (worker_write(CACHES, NAMES) < 0)
+	if (kernel_file_write(CACHES, NAMES) < 0)
 		fatal("write %s", CACHES);
 	h->missed = false;
 	h->forgot_ms = loop_now_ms();
@@ -309,7 +310,7 @@ int changes_hear(const char *directory)
 		if (strcmp(cluster->node[i].role, "data") == 0)
 			h.teller[h.count++] = (struct teller){.node = &cluster->node[i], .fd = -1};
 	h.members = members_watch();
-	worker_write(CACHES, SILENTLY);
+	kernel_file_write(CACHES, SILENTLY);
 	for (;;)
 		turn(&h);
 }

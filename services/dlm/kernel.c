@@ -17,7 +17,7 @@
 #include "services/dlm/wire.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/worker/worker.h"
+#include "src/kernel/kernel_file.h"
 
 #define CONFIGFS "/sys/kernel/config"
 #define CLUSTER	 CONFIGFS "/dlm/cluster"
@@ -112,10 +112,10 @@ int kernel_prepare(const char *cluster_name)
 		return -1;
 	}
 	if (make_directory(CLUSTER) < 0 ||
-	    worker_writef(cluster_name, CLUSTER "/cluster_name") < 0 ||
-	    worker_writef("1", CLUSTER "/recover_callbacks") < 0)
+	    kernel_file_writef(cluster_name, CLUSTER "/cluster_name") < 0 ||
+	    kernel_file_writef("1", CLUSTER "/recover_callbacks") < 0)
 		return -1;
-	return worker_writef("1", CLUSTER "/recover_timer");
+	return kernel_file_writef("1", CLUSTER "/recover_timer");
 }
 
 int kernel_open(bool resume)
@@ -147,7 +147,7 @@ int kernel_add_node(uint16_t id, struct in_addr address, bool local)
 	snprintf(text, sizeof(text), "%u", id);
 	if (access(path, F_OK) == 0)
 		return 0;
-	if (make_directory(path) < 0 || worker_writef(text, "%s/nodeid", path) < 0)
+	if (make_directory(path) < 0 || kernel_file_writef(text, "%s/nodeid", path) < 0)
 		return -1;
 	/* The address is a struct, not text. */
 	snprintf(path, sizeof(path), CLUSTER "/comms/%u/addr", id);
@@ -159,7 +159,7 @@ int kernel_add_node(uint16_t id, struct in_addr address, bool local)
 		return -1;
 	}
 	close(fd);
-	return local ? worker_writef("1", CLUSTER "/comms/%u/local", id) : 0;
+	return local ? kernel_file_writef("1", CLUSTER "/comms/%u/local", id) : 0;
 }
 
 void kernel_remove_node(uint16_t id)
@@ -171,7 +171,7 @@ void kernel_remove_node(uint16_t id)
 
 int kernel_stop(const char *lockspace)
 {
-	return worker_writef("0", SYSFS "/%s/control", lockspace);
+	return kernel_file_writef("0", SYSFS "/%s/control", lockspace);
 }
 
 int kernel_forget(const char *lockspace, uint16_t id)
@@ -221,19 +221,19 @@ int kernel_start(const char *lockspace, const uint16_t *ids, size_t count)
 		snprintf(text, sizeof(text), "%u", ids[i]);
 		if (access(path, F_OK) == 0)
 			continue;
-		if (make_directory(path) < 0 || worker_writef(text, "%s/nodeid", path) < 0 ||
-		    worker_writef("1", "%s/weight", path) < 0)
+		if (make_directory(path) < 0 || kernel_file_writef(text, "%s/nodeid", path) < 0 ||
+		    kernel_file_writef("1", "%s/weight", path) < 0)
 			return -1;
 	}
 	snprintf(text, sizeof(text), "%u", lockspace_id(lockspace));
-	if (worker_writef(text, SYSFS "/%s/id", lockspace) < 0)
+	if (kernel_file_writef(text, SYSFS "/%s/id", lockspace) < 0)
 		return -1;
-	return worker_writef("1", SYSFS "/%s/control", lockspace);
+	return kernel_file_writef("1", SYSFS "/%s/control", lockspace);
 }
 
 int kernel_joined(const char *lockspace)
 {
-	return worker_writef("0", SYSFS "/%s/event_done", lockspace);
+	return kernel_file_writef("0", SYSFS "/%s/event_done", lockspace);
 }
 
 int kernel_left(const char *lockspace)
@@ -244,7 +244,7 @@ int kernel_left(const char *lockspace)
 	for_each_entry(path, remove_entry, NULL);
 	snprintf(path, sizeof(path), CLUSTER "/spaces/%s", lockspace);
 	remove_directory(path);
-	return worker_writef("0", SYSFS "/%s/event_done", lockspace);
+	return kernel_file_writef("0", SYSFS "/%s/event_done", lockspace);
 }
 
 /*

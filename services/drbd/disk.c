@@ -11,6 +11,7 @@
 #include "services/drbd/fence_local.h"
 #include "src/base/log.h"
 #include "src/kernel/blank.h"
+#include "src/kernel/disks.h"
 #include "src/worker/worker.h"
 
 int drbd_run(const char *what, char *const argv[])
@@ -173,7 +174,7 @@ int drbd_note(const struct worker_context *context, uint32_t term, bool behind)
 	if (term <= drbd_term())
 		return 0;
 	snprintf(number, sizeof(number), "%016x", term);
-	if (worker_find_disk(context->self->disk, disk, sizeof(disk)) < 0 ||
+	if (disks_path(context->self->disk, disk, sizeof(disk)) < 0 ||
 	    drbd_run("detach the disk", detach) < 0)
 		return -1;
 	const int written = drbd_run("note the operator's word on the disk", write_term);
@@ -221,8 +222,7 @@ int drbd_take_back(const struct worker_context *context, bool connected)
 	char disk[PATH_MAX];
 
 	drbd_keep_disk();
-	if (worker_find_disk(context->self->disk, disk, sizeof(disk)) < 0 ||
-	    drbd_attach(disk, true) < 0)
+	if (disks_path(context->self->disk, disk, sizeof(disk)) < 0 || drbd_attach(disk, true) < 0)
 		return -1;
 	/* Connected, it is being synchronised already. */
 	return connected ? 0 : drbd_run("note on the disk that it is behind", outdate);

@@ -15,6 +15,8 @@
 #include "src/base/log.h"
 #include "src/cluster/fence.h"
 #include "src/config/timers.h"
+#include "src/kernel/disks.h"
+#include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
 #define HELPER_PARAMETER  "/sys/module/drbd/parameters/usermode_helper"
@@ -48,7 +50,7 @@ static int install_helper(void)
 		log_warn("link " DRBD_HELPER_PATH " to %s", self);
 		return -1;
 	}
-	return worker_writef(DRBD_HELPER_PATH, HELPER_PARAMETER);
+	return kernel_file_writef(DRBD_HELPER_PATH, HELPER_PARAMETER);
 }
 
 /* Is the resource there already, from an earlier start that was not undone? -1: cannot tell (said).
@@ -193,7 +195,7 @@ static int up(void)
 		log_warnx("node %s has no `disk =` in cluster.conf", context.self->name);
 		return 1;
 	}
-	if (worker_find_disk(context.self->disk, disk, sizeof(disk)) < 0)
+	if (disks_path(context.self->disk, disk, sizeof(disk)) < 0)
 		return 1;
 	if (make_lock_directories() < 0 || install_helper() < 0 || down() < 0)
 		return 1;

@@ -27,6 +27,7 @@
 #include "src/base/log.h"
 #include "src/cluster/words.h"
 #include "src/config/timers.h"
+#include "src/kernel/disks.h"
 #include "src/worker/worker.h"
 
 #define CLIENTS_MAX 16
@@ -104,8 +105,7 @@ static void find_counts(struct fencer *f)
 	struct stat status;
 
 	f->disk[0] = '\0';
-	if (worker_find_disk(f->context.self->disk, disk, sizeof(disk)) == 0 &&
-	    stat(disk, &status) == 0)
+	if (disks_path(f->context.self->disk, disk, sizeof(disk)) == 0 && stat(disk, &status) == 0)
 		snprintf(f->disk, sizeof(f->disk), "/sys/dev/block/%u:%u/stat",
 			 major(status.st_rdev), minor(status.st_rdev));
 }

@@ -18,7 +18,7 @@
 #include "src/base/log.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
-#include "src/worker/worker.h"
+#include "src/kernel/kernel_file.h"
 
 #define EXIT_UNDECIDED	 1 /* none of the codes with a meaning: I/O stays as it is */
 #define EXIT_PEER_FENCED 7 /* it was reset, or its disk is behind for good: I/O goes on */
@@ -74,7 +74,7 @@ static int fence_peer(void)
 	bool watches = false;
 
 	/* Nobody asks again if this process is killed, and nobody writes until it has answered. */
-	worker_write("/proc/self/oom_score_adj", "-1000");
+	kernel_file_write("/proc/self/oom_score_adj", "-1000");
 	setpriority(PRIO_PROCESS, 0, -20);
 	log_warnx("lost the peer: writes wait until it is decided who goes on");
 	fence_client_init(&fence, FENCE_CLIENT_PEER);

@@ -9,6 +9,7 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/kernel/kernel_file.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 
@@ -66,7 +67,7 @@ static bool give_up(const char *control, const char *name, const struct cluster_
 
 	if (silent_s + knock_s < GONE_SILENT_S ||
 	    !knock_is_in_vain(node->address.address, PORT, KNOCK_MS) ||
-	    worker_writef("expire\n", "%s/clients/%s/ctl", control, name) < 0)
+	    kernel_file_writef("expire\n", "%s/clients/%s/ctl", control, name) < 0)
 		return false;
 	log_info("%s is dead, and was silent for %ld s: its locks are free", node->name, silent_s);
 	return true;

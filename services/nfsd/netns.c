@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/kernel/kernel_file.h"
 #include "src/kernel/netlink.h"
 #include "src/worker/worker.h"
 
@@ -209,8 +210,8 @@ static int up(const struct worker_context *context, const struct cluster_address
 		log_warn("find the interface of this node's address");
 	else if (enter_or_create(path) == 0 && delete_link() == 0) {
 		/* No IPv6: its unasked packets would show the MAC to switches before its time. */
-		worker_write("/proc/sys/net/ipv6/conf/all/disable_ipv6", "1");
-		worker_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
+		kernel_file_write("/proc/sys/net/ipv6/conf/all/disable_ipv6", "1");
+		kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
 		if (create_link(&outside, own.index, &wanted->address) == 0)
 			result = 0;
 	}

@@ -37,6 +37,7 @@
 #include "services/nfsd/rpcbind.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
 #define MOUNT_POINT	"/run/rpc_pipefs"
@@ -265,7 +266,7 @@ static void end_grace_here(void)
 		log_warn("mount nfsd on %s", CONTROL);
 		return;
 	}
-	if (worker_writef("Y\n", CONTROL "/v4_end_grace") == 0)
+	if (kernel_file_writef("Y\n", CONTROL "/v4_end_grace") == 0)
 		log_info("nobody who lives is left to wait for: locks are given again");
 	if (umount2(CONTROL, MNT_DETACH) < 0)
 		log_warn("unmount %s", CONTROL);

@@ -39,6 +39,7 @@
 #include "services/share-files/sweep.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
 #define CONTROL	       "/proc/fs/nfsd"
@@ -69,7 +70,7 @@ struct server {
 
 static int write_control(const char *name, const char *text)
 {
-	return worker_writef(text, CONTROL "/%s", name);
+	return kernel_file_writef(text, CONTROL "/%s", name);
 }
 
 /* What the kernel has been told of clients and exports; it holds the filesystem busy until flushed.
@@ -80,8 +81,8 @@ static int flush_caches(void)
 	int result = 0;
 
 	for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
-		if (worker_writef("1\n", "/proc/self/net/rpc/%s/flush",
-				  exports_cache_name(order[i])) < 0)
+		if (kernel_file_writef("1\n", "/proc/self/net/rpc/%s/flush",
+				       exports_cache_name(order[i])) < 0)
 			result = -1;
 	return result;
 }
@@ -271,7 +272,7 @@ static int allow_promises(const struct cluster *cluster)
 
 	for (size_t i = 0; i < cluster->share_count; i++)
 		one_server &= !cluster->share[i].nearest;
-	return one_server ? 0 : worker_writef("0\n", "/proc/sys/fs/leases-enable");
+	return one_server ? 0 : kernel_file_writef("0\n", "/proc/sys/fs/leases-enable");
 }
 
 static int write_seconds(const char *name, uint32_t ms)

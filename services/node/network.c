@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "src/base/log.h"
+#include "src/kernel/kernel_file.h"
 #include "src/kernel/netlink.h"
 #include "src/worker/worker.h"
 
@@ -24,7 +25,7 @@
 static int setting(const char *path, const char *value)
 {
 	/* A kernel without IPv6 has no such file, and needs none. */
-	if (worker_write(path, value) == 0 || errno == ENOENT)
+	if (kernel_file_write(path, value) == 0 || errno == ENOENT)
 		return 0;
 	log_warn("write %s to %s", value, path);
 	return -1;

@@ -20,6 +20,7 @@
 #include "services/ocfs2/upgrade.h"
 #include "src/base/log.h"
 #include "src/kernel/blank.h"
+#include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
 #define MKFS "/usr/sbin/mkfs.ocfs2"
@@ -129,7 +130,7 @@ static int mount_filesystem(const char *directory)
 	int64_t size_bytes;
 	char options[128];
 
-	if (worker_writef(CLUSTER_STACK, "/sys/fs/ocfs2/cluster_stack") < 0)
+	if (kernel_file_writef(CLUSTER_STACK, "/sys/fs/ocfs2/cluster_stack") < 0)
 		return 1;
 	if (mkdir(directory, 0755) < 0 && errno != EEXIST) {
 		log_warn("make %s", directory);

@@ -24,6 +24,7 @@
 
 #include "src/base/log.h"
 #include "src/kernel/blank.h"
+#include "src/kernel/disks.h"
 #include "src/worker/worker.h"
 
 #define DEVICE	      "/dev/cachefiles"
@@ -193,7 +194,7 @@ int cachefiles_worker(int argc, char **argv)
 		log_info("this node has no cache disk in the cluster file: no client cache");
 		return 69;
 	}
-	if (worker_find_disk(context.self->cache, disk, sizeof(disk)) < 0)
+	if (disks_path(context.self->cache, disk, sizeof(disk)) < 0)
 		return 69;
 	if (mount_disk(disk, directory) < 0)
 		return 1;

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/log.h"
+
 #define SERIAL_BYTES 256
 
 static bool is_blank(char c)
@@ -59,4 +61,26 @@ int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_B
 		}
 	closedir(dir);
 	return result;
+}
+
+int disks_path(const char *disk, char *path, size_t path_bytes)
+{
+	static const char prefix[] = "serial:";
+	char name[DISKS_NAME_BYTES];
+	int n = -1;
+
+	if (strncmp(disk, "/dev/", 5) == 0) {
+		n = snprintf(path, path_bytes, "%s", disk);
+	} else if (strncmp(disk, prefix, sizeof(prefix) - 1) == 0) {
+		if (disks_find("/sys/block", disk + sizeof(prefix) - 1, name) == 0)
+			n = snprintf(path, path_bytes, "/dev/%s", name);
+	} else {
+		log_warnx("find disk: found \"%s\", expected /dev/PATH or serial:NAME", disk);
+		return -1;
+	}
+	if (n < 0 || (size_t)n >= path_bytes || access(path, F_OK) != 0) {
+		log_warnx("find disk %s: this machine has none", disk);
+		return -1;
+	}
+	return 0;
 }

@@ -5,9 +5,13 @@
 #ifndef SUPERVISOR_KERNEL_DISKS_H
 #define SUPERVISOR_KERNEL_DISKS_H
 
+#include <stddef.h>
+
 #define DISKS_NAME_BYTES 64
 
 /* Its name, such as "vda". `directory`: /sys/block. -1: there is none. */
 int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_BYTES]);
+/* The path of the block device "/dev/PATH" or "serial:NAME". 0, or -1 with a message logged. */
+int disks_path(const char *disk, char *path, size_t path_bytes);
 
 #endif

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/worker/worker.h"
+#include "src/kernel/kernel_file.h"
 
 #define BIT(capability) (UINT64_C(1) << (capability))
 
@@ -23,7 +23,7 @@
 
 int lockdown_modules(void)
 {
-	return worker_write("/proc/sys/kernel/modules_disabled", "1");
+	return kernel_file_write("/proc/sys/kernel/modules_disabled", "1");
 }
 
 void lockdown_apply(uint64_t capabilities)

@@ -18,7 +18,8 @@
 #include "src/kernel/modules.h"
 #include "src/base/tar.h"
 #include "src/base/unpack.h"
-#include "src/worker/worker.h"
+#include "src/kernel/disks.h"
+#include "src/kernel/kernel_file.h"
 
 #define CONFIG_DISK	  "serial:config"
 #define CONFIG_DISK_BYTES (4u << 20)
@@ -165,7 +166,7 @@ void machine_read_config_disk(const char *directory)
 	char path[64];
 	const char *error;
 
-	if (worker_find_disk(CONFIG_DISK, path, sizeof(path)) < 0)
+	if (disks_path(CONFIG_DISK, path, sizeof(path)) < 0)
 		return;
 	char *buffer = malloc(CONFIG_DISK_BYTES);
 	if (!buffer) {
@@ -213,6 +214,6 @@ void machine_apply_sysctls(const struct sysctl_def *sysctl, size_t count)
 		for (char *c = path + strlen("/proc/sys/"); *c; c++)
 			if (*c == '.')
 				*c = '/';
-		worker_writef(sysctl[i].value, "%s", path);
+		kernel_file_writef(sysctl[i].value, "%s", path);
 	}
 }

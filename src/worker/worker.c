@@ -15,7 +15,6 @@
 
 #include "src/base/log.h"
 #include "src/config/config.h"
-#include "src/kernel/disks.h"
 #include "src/service/notify_message.h"
 
 #define CONFIG_DIRECTORY "/etc/supervisor"
@@ -299,41 +298,6 @@ void worker_status(const char *fmt, ...)
 	notify(message);
 }
 
-int worker_write(const char *path, const char *text)
-{
-	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
-	if (fd < 0)
-		return -1;
-	const size_t length = strlen(text);
-	ssize_t n;
-	do
-		n = write(fd, text, length);
-	while (n < 0 && errno == EINTR);
-	int saved = n >= 0 && (size_t)n != length ? EIO : errno;
-	close(fd);
-	errno = saved;
-	return n >= 0 && (size_t)n == length ? 0 : -1;
-}
-
-int worker_writef(const char *text, const char *path_fmt, ...)
-{
-	char path[PATH_MAX];
-	va_list ap;
-
-	va_start(ap, path_fmt);
-	int n = vsnprintf(path, sizeof(path), path_fmt, ap);
-	va_end(ap);
-	if (n < 0 || (size_t)n >= sizeof(path)) {
-		errno = ENAMETOOLONG;
-		log_warn("write \"%s\" to %s", text, path_fmt);
-		return -1;
-	}
-	if (worker_write(path, text) == 0)
-		return 0;
-	log_warn("write \"%s\" to %s", text, path);
-	return -1;
-}
-
 /* In a child: becomes the program. */
 static void execute(char *const argv[])
 {
@@ -385,28 +349,6 @@ int worker_ask(char *const argv[], char *answer, size_t bytes)
 	answer[used] = '\0';
 	close(out[0]);
 	return pid < 0 ? -1 : exit_code_of(pid);
-}
-
-int worker_find_disk(const char *disk, char *path, size_t path_bytes)
-{
-	static const char prefix[] = "serial:";
-	char name[DISKS_NAME_BYTES];
-	int n = -1;
-
-	if (strncmp(disk, "/dev/", 5) == 0) {
-		n = snprintf(path, path_bytes, "%s", disk);
-	} else if (strncmp(disk, prefix, sizeof(prefix) - 1) == 0) {
-		if (disks_find("/sys/block", disk + sizeof(prefix) - 1, name) == 0)
-			n = snprintf(path, path_bytes, "/dev/%s", name);
-	} else {
-		log_warnx("find disk: found \"%s\", expected /dev/PATH or serial:NAME", disk);
-		return -1;
-	}
-	if (n < 0 || (size_t)n >= path_bytes || access(path, F_OK) != 0) {
-		log_warnx("find disk %s: this machine has none", disk);
-		return -1;
-	}
-	return 0;
 }
 
 const struct cluster_address *worker_address(const struct worker_context *context, const char *name)

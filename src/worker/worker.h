@@ -111,21 +111,12 @@ void worker_status(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* ALARM=TEXT, "" for none any more; with DEGRADED=1: another node should do this meanwhile. */
 void worker_alarm(const char *text, bool degraded);
 
-/* Writes `text` without a newline to a file of the kernel (sysfs, configfs, proc). -1 with errno;
- * says nothing. */
-int worker_write(const char *path, const char *text);
-/* As worker_write, path printed as by printf; on failure a log_warn that names path and text. */
-int worker_writef(const char *text, const char *path_fmt, ...)
-	__attribute__((format(printf, 2, 3)));
 /* Runs a program and waits; its output is ours. Returns its exit code, or 128 + signal; -1 with
  * errno if it could not be run. */
 int worker_run(char *const argv[]);
 /* Likewise, with what it writes to its standard output, cut to fit; its messages are thrown away.
  */
 int worker_ask(char *const argv[], char *answer, size_t bytes);
-/* Path of a block device from "/dev/PATH" or "serial:NAME" (src/kernel/disks.h). 0, or -1 with a
- * message printed. */
-int worker_find_disk(const char *disk, char *path, size_t path_bytes);
 /* The service address of that name; NULL with a message printed when the cluster file has none. */
 const struct cluster_address *worker_address(const struct worker_context *context,
 					     const char *name);
