@@ -1,4 +1,4 @@
-"""The manual: each link leads somewhere, and the tables of a service's keys have all of them."""
+"""The manual: its links, its layout, its tables of keys, and the examples that can be run."""
 
 import os
 import pathlib
@@ -15,6 +15,9 @@ PAGES = [page for folder in ("", "docs", "bench", "src", "services", "image", "t
          (TOP / folder).glob("*.md" if folder in ("", "docs") else "**/*.md")]
 # A code block, also one that is indented in a list: its indentation, its language and its lines.
 FENCE = re.compile(r"^( *)```(.*)\n((?:.*\n)*?)\1```$", re.M)
+LINK = re.compile(r"\[([^]]*)\]\([^) ]+\)")
+PROSE_COLUMNS = 100
+ROW_COLUMNS = 160
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
 
@@ -36,6 +39,59 @@ def test_every_link_leads_somewhere():
              if not target.startswith("http")]
     assert len(links) > 100
     assert [f"{page.relative_to(TOP)}: {target}" for page, target in links if not leads_somewhere(page, target)] == []
+
+
+def is_unbreakable(line):
+    """One link, code span or word, perhaps after the marker of a list item."""
+    return re.fullmatch(r" *(?:- |\d+\. )?\S+", re.sub("`[^`]*`", "code", LINK.sub("link", line))) is not None
+
+
+def layout_faults(text):
+    """(line number, fault) for everything that makes a page hard to read in a terminal or a diff."""
+    faults = [(text.count("\n", 0, block.start()) + 1, "code block without a language") for block in FENCE.finditer(text) if not block[2]]
+    lines = FENCE.sub(lambda block: "\n" * block[0].count("\n"), text).split("\n")
+    margin = 0  # of the current list item's text. Markdown takes four more spaces for code.
+    for number, (previous, line) in enumerate(zip(["", *lines], lines), 1):
+        indent = len(line) - len(line.lstrip())
+        if line and not previous and indent >= margin + 4:
+            faults.append((number, "indented code block"))
+        elif item := re.match(r" *(?:-|\d+\.) ", line):
+            margin = item.end()
+        elif line:
+            margin = min(margin, indent)
+        if line.lstrip().startswith("```"):
+            faults.append((number, "unclosed code block"))
+        elif line.lstrip().startswith("|"):
+            if len(LINK.sub(r"\1", line)) > ROW_COLUMNS:
+                faults.append((number, "long table row"))
+        elif len(line) > PROSE_COLUMNS and not is_unbreakable(line):
+            faults.append((number, "long line"))
+    return faults
+
+
+@pytest.mark.parametrize("text, fault", [
+    ("word " * 19 + "word.", None),
+    ("word " * 19 + "words.", "long line"),
+    (f"- [a long link]({'x' * 100}).", None),
+    (f"See [a long link]({'x' * 100}).", "long line"),
+    (f"| [{'x' * 156}](target) |", None),
+    (f"| {'x' * 157} |", "long table row"),
+    (f"```sh\n{'word ' * 30}\n\n    indented\n```", None),
+    ("```\nls\n```", "code block without a language"),
+    ("```sh\nls\n", "unclosed code block"),
+    ("Type:\n\n    ls", "indented code block"),
+    ("1. Type:\n\n       ls", "indented code block"),
+    ("- An item.\n\nType:\n\n    ls", "indented code block"),
+    ("10. An item.\n\n    Its second paragraph.\n\n    ```sh\n    ls\n    ```", None),
+])
+def test_a_fault_of_layout_is_found(text, fault):
+    assert [found for _, found in layout_faults(text)] == ([fault] if fault else [])
+
+
+def test_every_page_is_laid_out_for_reading():
+    """The manual once had lines of 150 columns and table rows of 800 characters."""
+    faults = [f"{page.relative_to(TOP)}:{number}: {fault}" for page in PAGES for number, fault in layout_faults(page.read_text(encoding="utf-8"))]
+    assert not faults, "\n".join(faults)
 
 
 def test_every_test_that_the_security_page_names_exists():
