@@ -14,13 +14,13 @@ VARIANT ?= static
 BUILD ?= build
 OUT := $(BUILD)/$(VARIANT)
 
-SOURCES := supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c))
+SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c))
 GENERATED := $(BUILD)/embedded.c $(BUILD)/version.c
 EMBEDDED := $(sort $(wildcard services/*/*.service) $(wildcard profiles/*.profile) \
 	$(wildcard services/*/*.in))
 
 OBJECTS := $(SOURCES:%.c=$(OUT)/%.o) $(GENERATED:$(BUILD)/%.c=$(OUT)/generated/%.o)
-LIBRARY_OBJECTS := $(filter-out $(OUT)/supervisor.o,$(OBJECTS))
+LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
 
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wformat=2 -Wvla -Werror
@@ -130,9 +130,9 @@ $(OUT)/libsupervisor.a: $(LIBRARY_OBJECTS)
 	@rm -f $@
 	@ar rcs $@ $^
 
-$(OUT)/supervisor: $(OUT)/supervisor.o $(OUT)/libsupervisor.a $(OUT)/flags
+$(OUT)/supervisor: $(OUT)/src/main.o $(OUT)/libsupervisor.a $(OUT)/flags
 	@echo "LINK $@"
-	@$(LINK) -o $@ $(OUT)/supervisor.o $(OUT)/libsupervisor.a $(LIBS)
+	@$(LINK) -o $@ $(OUT)/src/main.o $(OUT)/libsupervisor.a $(LIBS)
 
 $(UNIT): $(OUT)/%: $(OUT)/tests/unit/%.o $(OUT)/libsupervisor.a $(OUT)/flags
 	@echo "LINK $@"

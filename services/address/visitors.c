@@ -27,6 +27,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "services/address/feature.h"
 #include "services/address/visitor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"

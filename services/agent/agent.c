@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "services/agent/agent.h"
+#include "services/agent/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/worker/worker.h"

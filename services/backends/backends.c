@@ -20,6 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/backends/feature.h"
 #include "services/backends/gate.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"

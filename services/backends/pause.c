@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "services/backends/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 

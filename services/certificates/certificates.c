@@ -20,9 +20,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/certificates/feature.h"
 #include "services/certificates/order.h"
 #include "services/certificates/pair.h"
 #include "services/certificates/renewal.h"
+#include "services/lighttpd/feature.h"
 #include "services/lighttpd/site.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -126,8 +128,8 @@ static bool is_ours(const struct keeper *keeper)
 	struct control_request request = {.verb = CONTROL_LEASE};
 	struct wanted wanted = {.held = keeper->alone};
 
-	if (!keeper->alone && keeper->cluster->certificates.address) {
-		wanted.lease = keeper->cluster->certificates.address->name;
+	if (!keeper->alone && keeper->cluster->certificates->address) {
+		wanted.lease = keeper->cluster->certificates->address->name;
 		client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear, &wanted);
 	}
 	return wanted.held;
@@ -138,8 +140,8 @@ static const char *implied_name(const struct cluster_share *share, const struct 
 {
 	const char *host = names->count > 1 ? names->word[1] : "";
 
-	for (size_t i = 0; i < share->names.count; i++)
-		if (strcmp(share->names.word[i], host) == 0)
+	for (size_t i = 0; i < web_site(share)->names.count; i++)
+		if (strcmp(web_site(share)->names.word[i], host) == 0)
 			return NULL;
 	return strncmp(host, "www.", 4) == 0 && strcmp(host + 4, share->host) == 0 ? host : NULL;
 }
@@ -342,7 +344,7 @@ static void tell(struct keeper *keeper, const struct cluster_share *share,
 			 "%02d:%02d UTC",
 			 refusal->names, tm.tm_hour, tm.tm_min);
 		complain(keeper, share->name, text);
-	} else if (choice->kind >= PAIR_SELF_SIGNED && share->https_only) {
+	} else if (choice->kind >= PAIR_SELF_SIGNED && web_site(share)->https_only) {
 		complain(keeper, share->name,
 			 "browsers warn of the site: it has no certificate yet");
 	}

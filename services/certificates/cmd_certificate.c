@@ -11,30 +11,30 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/certificates/feature.h"
 #include "services/certificates/pair.h"
 #include "services/lighttpd/site.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 #include "src/worker/worker.h"
 
 /* An authority's clock may be so far ahead of ours: one that it has just made is for today. */
 #define CLOCKS_S 3600
 
-struct place {
+struct target {
 	const struct cluster *cluster;
 	const char *store;
 };
 
 /* -1: said. Where another machine's disk is looked at, the environment says where it is. */
-static int open_place(struct place *place)
+static int open_place(struct target *place)
 {
 	struct worker_context context;
 	const char *store = getenv("SUPERVISOR_CERTIFICATES");
 
-	*place = (struct place){.store = store ? store : PAIR_STORE};
+	*place = (struct target){.store = store ? store : PAIR_STORE};
 	if (access(place->store, W_OK) < 0) {
 		log_warn("%s: the certificates lie on the data nodes", place->store);
 		return -1;
@@ -45,7 +45,7 @@ static int open_place(struct place *place)
 }
 
 /* Which of its kinds visitors see; PAIR_KINDS: none yet. */
-static enum pair_kind shown(const struct place *place, const char *site)
+static enum pair_kind shown(const struct target *place, const char *site)
 {
 	char path[PAIR_PATH_BYTES];
 	struct stat now, st;
@@ -62,7 +62,7 @@ static enum pair_kind shown(const struct place *place, const char *site)
 	return kind;
 }
 
-static void list_site(const struct place *place, const char *site, bool json, bool *first)
+static void list_site(const struct target *place, const char *site, bool json, bool *first)
 {
 	char path[PAIR_PATH_BYTES], why[PAIR_WHY_BYTES], from[16] = "", until[16] = "";
 	const enum pair_kind kind = shown(place, site);
@@ -93,7 +93,7 @@ static void list_site(const struct place *place, const char *site, bool json, bo
 	arena_free(&arena);
 }
 
-static int list(const struct place *place, bool json)
+static int list(const struct target *place, bool json)
 {
 	bool first = true;
 
@@ -130,7 +130,7 @@ static int collect(const char *file, char text[PAIR_BYTES_MAX], size_t *used)
 }
 
 /* Whether visitors' browsers will take it, today and for the site. */
-static bool will_do(const struct place *place, const struct cluster_share *share, const char *path)
+static bool will_do(const struct target *place, const struct cluster_share *share, const char *path)
 {
 	char why[PAIR_WHY_BYTES], day[16];
 	const time_t now = time(NULL);
@@ -164,7 +164,7 @@ static bool will_do(const struct place *place, const struct cluster_share *share
 	return good;
 }
 
-static int put(const struct place *place, const struct cluster_share *share,
+static int put(const struct target *place, const struct cluster_share *share,
 	       const struct client_options *options)
 {
 	static char text[PAIR_BYTES_MAX];
@@ -199,7 +199,7 @@ static int put(const struct place *place, const struct cluster_share *share,
 	return EXIT_FINE;
 }
 
-static int remove_own(const struct place *place, const struct cluster_share *share)
+static int remove_own(const struct target *place, const struct cluster_share *share)
 {
 	char path[PAIR_PATH_BYTES];
 
@@ -216,12 +216,12 @@ static int remove_own(const struct place *place, const struct cluster_share *sha
 }
 
 /* After a key has leaked: both kinds that the service gets itself come with a new key. */
-static int renew(const struct place *place, const struct cluster_share *share)
+static int renew(const struct target *place, const struct cluster_share *share)
 {
 	char path[PAIR_PATH_BYTES];
 
 	pair_renewal_path(path, place->store, share->name);
-	if (place->cluster->acme[0] && pair_write(path, "", 0, 0) < 0)
+	if (acme_settings(place->cluster)->directory[0] && pair_write(path, "", 0, 0) < 0)
 		return EXIT_NO;
 	pair_path(path, place->store, share->name, PAIR_SELF_SIGNED);
 	if (unlink(path) < 0 && errno != ENOENT) {
@@ -239,7 +239,7 @@ static int renew(const struct place *place, const struct cluster_share *share)
 int cmd_certificate(int argc, char **argv)
 {
 	struct client_options options;
-	struct place place;
+	struct target place;
 
 	if (client_options(argc, argv, 0, 6, &options) < 0)
 		return EXIT_USAGE;
@@ -256,7 +256,7 @@ int cmd_certificate(int argc, char **argv)
 		return list(&place, options.json);
 	const struct cluster_share *share = cluster_find_share(place.cluster, options.argument[1]);
 	if (!share) {
-		log_warnx("found \"%s\", expected a [share …] of the cluster file",
+		log_warnx("found \"%s\", expected a [site …] of the cluster file",
 			  options.argument[1]);
 		return EXIT_NO;
 	}

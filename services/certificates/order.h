@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 /* By a link of this name uacme starts this program, as its hook. */
 #define ORDER_HOOK_NAME "acme-hook"

@@ -13,7 +13,7 @@
 #include <time.h>
 
 #include "src/base/arena.h"
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define PAIR_STORE	"/data/" CERTIFICATES /* on data nodes */
 #define PAIR_BYTES_MAX	(256 * 1024)

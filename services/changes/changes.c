@@ -8,12 +8,14 @@
 
 #include <string.h>
 
+#include "services/changes/feature.h"
+#include "services/lighttpd/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
 bool changes_count(const struct cluster_share *share)
 {
-	return strcmp(share->balance, "sticky") == 0;
+	return strcmp(web_site(share)->balance, "sticky") == 0;
 }
 
 int changes_worker(int argc, char **argv)

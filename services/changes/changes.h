@@ -15,7 +15,7 @@
 
 #include <stdbool.h>
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define CHANGES_PORT	2050
 #define CHANGES_BEAT_MS 1000

@@ -19,8 +19,8 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
-#include "src/config/cluster.h"
 #include "src/kernel/kernel_file.h"
+#include "src/site/site.h"
 #include "src/worker/worker.h"
 
 #define TELLERS_MAX 8

@@ -20,6 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/check/feature.h"
 #include "services/check/http.h"
 #include "src/base/fastcgi.h"
 #include "src/base/socket.h"

@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "services/database/feature.h"
 #include "services/database/name.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
@@ -80,7 +81,8 @@ int accounts_create(struct client *client, const struct site_accounts *accounts,
 
 	worker_load_identity(&identity);
 	for (size_t i = 0; i < accounts->count; i++) {
-		database_password(identity.database_key, accounts->site[i], password);
+		database_password(database_secrets(&identity.secrets)->key, accounts->site[i],
+				  password);
 		print_account(client->to, accounts->site[i], accounts->name[i], password);
 	}
 	sodium_memzero(password, sizeof(password));

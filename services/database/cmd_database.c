@@ -11,6 +11,7 @@
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
+#include "services/database/feature.h"
 #include "services/database/load.h"
 #include "services/database/name.h"
 #include "src/base/json.h"
@@ -19,7 +20,6 @@
 #include "services/database/credentials.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 #include "src/worker/worker.h"
 
 #define LIST                                                                                       \
@@ -91,7 +91,7 @@ static int load(const char *site, const char *name, const char *file, bool force
 		return EXIT_USAGE;
 	}
 	worker_load_identity(&identity);
-	database_password(identity.database_key, site, password);
+	database_password(database_secrets(&identity.secrets)->key, site, password);
 	sodium_memzero(&identity, sizeof(identity));
 	const int result = load_database(&request);
 	sodium_memzero(password, sizeof(password));
@@ -110,14 +110,14 @@ static int show_access(const char *site, bool json)
 	worker_load(&context);
 	const struct cluster_share *share = cluster_find_share(context.cluster, site);
 	const struct cluster_address *server = cluster_database(context.cluster);
-	if (!share || !share->database || !server) {
+	if (!share || !database_site(share)->enabled || !server) {
 		log_warnx("%s: found %s, expected a share with `database = yes`", site,
 			  share ? "one without a database" : "no such share");
 		return EXIT_NO;
 	}
 	worker_load_identity(&identity);
-	const bool has_key = !sodium_is_zero(identity.database_key, sizeof(identity.database_key));
-	database_variables(server, share, &identity, variable);
+	const bool has_key = !sodium_is_zero(database_secrets(&identity.secrets)->key, KEY_BYTES);
+	database_variables(server, share, database_secrets(&identity.secrets)->key, variable);
 	sodium_memzero(&identity, sizeof(identity));
 	if (!has_key) {
 		log_warnx("this node's node.conf has no database-key: ask a data or a php node");

@@ -90,7 +90,7 @@ void database_password(const uint8_t key[KEY_BYTES], const char *site,
 }
 
 void database_variables(const struct cluster_address *server, const struct cluster_share *share,
-			const struct node_identity *identity,
+			const uint8_t *key,
 			char variable[DATABASE_VARIABLES][DATABASE_VARIABLE_BYTES])
 {
 	char host[INET_ADDRSTRLEN] = "", password[DATABASE_PASSWORD_BYTES] = "";
@@ -101,8 +101,8 @@ void database_variables(const struct cluster_address *server, const struct clust
 	else
 		database_portable_name(share->name, name);
 	inet_ntop(AF_INET, &server->address.address, host, sizeof(host));
-	if (identity)
-		database_password(identity->database_key, share->name, password);
+	if (key)
+		database_password(key, share->name, password);
 	snprintf(variable[0], DATABASE_VARIABLE_BYTES, "DB_HOST=%s", host);
 	snprintf(variable[1], DATABASE_VARIABLE_BYTES, "DB_NAME=%s", name);
 	snprintf(variable[2], DATABASE_VARIABLE_BYTES, "DB_USER=%s", name);

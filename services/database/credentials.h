@@ -10,7 +10,7 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_CREDENTIALS_H
 #define SUPERVISOR_SERVICES_DATABASE_CREDENTIALS_H
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define DATABASE_PASSWORD_BYTES 33 /* with its NUL; letters, digits, - and _ */
 #define DATABASE_VARIABLES	4
@@ -30,10 +30,10 @@ void database_password(const uint8_t key[KEY_BYTES], const char *site,
 		       char password[DATABASE_PASSWORD_BYTES]);
 
 /* DB_HOST=… and so on, for the environment of the site's pages, with the name of the site:
- * the service database-name@ corrects that. `identity` NULL, where a
+ * the service database-name@ corrects that. `key` NULL, where a
  * configuration is only checked: without the password. */
 void database_variables(const struct cluster_address *server, const struct cluster_share *share,
-			const struct node_identity *identity,
+			const uint8_t *key,
 			char variable[DATABASE_VARIABLES][DATABASE_VARIABLE_BYTES]);
 
 #endif

@@ -27,6 +27,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "services/database/feature.h"
 #include "services/database/install.h"
 #include "services/database/lock.h"
 #include "services/database/name.h"

@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define NIGHTLY_REASON_BYTES 200
 

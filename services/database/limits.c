@@ -3,6 +3,10 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "services/database/feature.h"
+#include "services/php-cgi/feature.h"
+#include "services/quota/feature.h"
+
 #define SIZE_DEFAULT	    (1024 * MIB)
 #define SIZE_LEAST	    (16 * MIB) /* of a default: the empty tables of a large application */
 #define MEMORY_LEAST	    (128 * MIB)
@@ -20,14 +24,14 @@
 struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
 				 uint64_t disk_bytes, uint64_t memory_bytes)
 {
-	struct database_limits limits = share->database_limits;
-	const uint64_t size =
-		share->quota_bytes ? share->quota_bytes : MIN(SIZE_DEFAULT, disk_bytes / 8);
+	struct database_limits limits = database_site(share)->limits;
+	const uint64_t size = quota_site(share)->bytes ? quota_site(share)->bytes
+						       : MIN(SIZE_DEFAULT, disk_bytes / 8);
 	uint32_t connections = CONNECTIONS_SPARE;
 
 	for (size_t i = 0; i < cluster->node_count; i++)
 		if (strcmp(cluster->node[i].role, "php") == 0)
-			connections += share->workers;
+			connections += php_site(share)->workers;
 	if (!limits.size_bytes)
 		limits.size_bytes = MAX(size, SIZE_LEAST);
 	if (!limits.memory_bytes)
@@ -53,7 +57,7 @@ static uint64_t size_of(const struct watched_site *site)
 
 static uint64_t size_allowed(const struct watched_site *site)
 {
-	const bool given = site->share && site->share->database_limits.size_bytes != 0;
+	const bool given = site->share && database_site(site->share)->limits.size_bytes != 0;
 
 	return MAX(site->limits.size_bytes, given ? 0 : site->allowance);
 }

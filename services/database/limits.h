@@ -19,6 +19,7 @@
 #include <sys/types.h>
 
 #include "services/database/credentials.h"
+#include "services/database/feature.h"
 
 #define MIB	     (UINT64_C(1) << 20)
 #define WATCHED_MAX  1024 /* accounts are never removed */

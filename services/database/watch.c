@@ -10,6 +10,7 @@
 #include <sys/sysinfo.h>
 
 #include "services/database/accounts.h"
+#include "services/database/feature.h"
 #include "services/database/reserve.h"
 #include "services/database/survey.h"
 #include "services/database/usage.h"
@@ -240,7 +241,7 @@ static int load_sites(struct watcher *w)
 		limits_of(context.cluster, &(struct cluster_share){0}, size, memory);
 	for (size_t i = 0; i < context.cluster->share_count; i++) {
 		const struct cluster_share *share = &context.cluster->share[i];
-		if (share->database)
+		if (database_site(share)->enabled)
 			w->view.site[w->view.site_count++] = (struct watched_site){
 				.share = share,
 				.limits = limits_of(context.cluster, share, size, memory)};

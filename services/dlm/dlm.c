@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "services/dlm/control.h"
+#include "services/dlm/feature.h"
 #include "services/dlm/kernel.h"
 #include "services/dlm/link.h"
 #include "services/dlm/saved.h"

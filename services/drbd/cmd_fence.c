@@ -4,12 +4,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/drbd/feature.h"
 #include "services/drbd/state.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 struct printer {
 	bool json, first, voters;

@@ -13,6 +13,7 @@
 
 #include "services/drbd/data_judge.h"
 #include "services/drbd/drbd.h"
+#include "services/drbd/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/drbd/feature.h"
 #include "services/drbd/fence_local.h"
 #include "src/base/log.h"
 #include "src/cluster/fence.h"

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
+#include "services/drbd/feature.h"
 #include "services/drbd/fence_disk.h"
 #include "services/drbd/fence_local.h"
 #include "src/base/log.h"

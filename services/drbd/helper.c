@@ -14,10 +14,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/drbd/feature.h"
 #include "services/drbd/fence_local.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 #include "src/kernel/kernel_file.h"
 
 #define EXIT_UNDECIDED	 1 /* none of the codes with a meaning: I/O stays as it is */

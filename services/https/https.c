@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "services/certificates/pair.h"
+#include "services/https/feature.h"
 #include "services/https/trial.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"

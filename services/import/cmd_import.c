@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "services/import/feature.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/syntax/file.h"
@@ -18,7 +19,6 @@
 #include "services/import/import.h"
 #include "src/syntax/lines.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 static void print_json(const char *what, const char *text, const struct words *left)
 {

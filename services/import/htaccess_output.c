@@ -5,8 +5,8 @@
 
 #include "src/base/log.h"
 #include "src/base/utf8.h"
-#include "src/config/cluster.h"
 #include "services/import/htaccess_file.h"
+#include "src/clusterfile/parse.h"
 #include "src/syntax/lines.h"
 
 #define LINES_MAX  2000 /* cluster.conf takes no more words for a key */

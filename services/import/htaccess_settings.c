@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "services/import/htaccess_file.h"
+#include "services/lighttpd/feature.h"
 #include "src/syntax/lines.h"
 #include "services/php-cgi/php_settings.h"
-#include "src/clusterfile/site_keys.h"
 
 #define DAY_S	     86400
 #define HSTS_MAX     730
@@ -170,7 +170,7 @@ static bool is_set_always(const struct htaccess_file *file, const char *name)
 static void say_header(struct htaccess_file *file, const struct directive *directive, bool always,
 		       char *name, const char *value)
 {
-	const char *instead = share_header_instead(name, strlen(name));
+	const char *instead = web_header_instead(name, strlen(name));
 	const char *text = value ? TEXT(file, "%s: %s", name, value) : TEXT(file, "%s:", name);
 
 	if (instead) {

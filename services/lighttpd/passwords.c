@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "services/certificates/pair.h"
+#include "services/lighttpd/feature.h"
 #include "services/lighttpd/site.h"
 #include "src/site/served.h"
 #include "src/base/log.h"
@@ -87,7 +88,7 @@ static size_t copy(const struct passwords *passwords, const struct cluster_share
 		   size_t index, int root)
 {
 	static char text[TEXT_BYTES], taken[TEXT_BYTES], before[TEXT_BYTES];
-	const char *file = share->passwords.word[index + 1];
+	const char *file = web_site(share)->passwords.word[index + 1];
 	char name[SITE_FILE_BYTES], path[PAIR_PATH_BYTES];
 	size_t others;
 
@@ -120,12 +121,13 @@ static void copy_all(const struct passwords *passwords)
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
-		const bool away = share->passwords.count > 0 && is_away(shares, share->name);
+		const bool away =
+			web_site(share)->passwords.count > 0 && is_away(shares, share->name);
 
-		if (share->passwords.count == 0 || (away && !passwords->fresh))
+		if (web_site(share)->passwords.count == 0 || (away && !passwords->fresh))
 			continue;
 		const int root = away ? -1 : served_open(shares, share->name, O_DIRECTORY);
-		for (size_t k = 0; k < share->passwords.count; k += 2, files++)
+		for (size_t k = 0; k < web_site(share)->passwords.count; k += 2, files++)
 			empty += copy(passwords, share, k, root) == 0;
 		if (root >= 0)
 			close(root);

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/lighttpd/feature.h"
+#include "services/php-cgi/feature.h"
 #include "src/syntax/values.h"
 
 static void put_rule(FILE *out, const char *key, const char *value)
@@ -31,15 +33,16 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 
 	if (!out)
 		return NULL;
-	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port, site->requests);
-	fprintf(out, " post=%llu", (unsigned long long)site->upload_bytes + SHARE_FORM_BYTES);
-	put_rule(out, "root", site->root);
-	if (site->front_controller)
+	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port,
+		web_site(site)->requests);
+	fprintf(out, " post=%llu", (unsigned long long)php_post_bytes(site));
+	put_rule(out, "root", web_site(site)->root);
+	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
-	put_each(out, "closed", &site->closed, 1);
-	put_each(out, "no-php", &site->no_php, 1);
-	put_each(out, "password", &site->passwords, 2);
-	put_each(out, "front-controller", &site->front_controllers, 1);
+	put_each(out, "closed", &web_site(site)->closed, 1);
+	put_each(out, "no-php", &web_site(site)->no_php, 1);
+	put_each(out, "password", &web_site(site)->passwords, 2);
+	put_each(out, "front-controller", &web_site(site)->front_controllers, 1);
 	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;
 	free(text);
 	return copy;

@@ -14,7 +14,7 @@
 #define SUPERVISOR_SERVICES_LIGHTTPD_RULES_H
 
 #include "src/base/arena.h"
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 /* NULL: out of memory. */
 char *site_rules(struct arena *arena, const struct cluster_share *site);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/lighttpd/feature.h"
 #include "src/syntax/host.h"
 #include "src/syntax/lines.h"
 
@@ -28,11 +29,11 @@ static bool has_name(const struct cluster_share *share, const char *host)
 {
 	if (strcmp(share->host, host) == 0)
 		return true;
-	for (size_t i = 0; i < share->names.count; i++)
-		if (strcmp(share->names.word[i], host) == 0)
+	for (size_t i = 0; i < web_site(share)->names.count; i++)
+		if (strcmp(web_site(share)->names.word[i], host) == 0)
 			return true;
-	for (size_t i = 0; i < share->redirects.count; i += 2)
-		if (strcmp(share->redirects.word[i], host) == 0)
+	for (size_t i = 0; i < web_site(share)->redirects.count; i += 2)
+		if (strcmp(web_site(share)->redirects.word[i], host) == 0)
 			return true;
 	return false;
 }
@@ -65,11 +66,11 @@ static void put_wildcard(FILE *out, const struct cluster *cluster,
 		snprintf(www, sizeof(www), "www.%s", other->host);
 		except(out, wildcard, other->host);
 		except(out, wildcard, www);
-		for (size_t k = 0; k < other->names.count; k++)
-			except(out, wildcard, other->names.word[k]);
-		for (size_t k = 0; k < other->redirects.count; k += 2)
-			if (other->redirects.word[k][0] != '/')
-				except(out, wildcard, other->redirects.word[k]);
+		for (size_t k = 0; k < web_site(other)->names.count; k++)
+			except(out, wildcard, web_site(other)->names.word[k]);
+		for (size_t k = 0; k < web_site(other)->redirects.count; k += 2)
+			if (web_site(other)->redirects.word[k][0] != '/')
+				except(out, wildcard, web_site(other)->redirects.word[k]);
 	}
 	fprintf(out, "[^.:]+\\Q%s\\E", wildcard + 1);
 }
@@ -83,11 +84,11 @@ bool site_names(struct arena *arena, const struct cluster *cluster,
 
 	if (good && !is_taken(cluster, www))
 		good = words_add(arena, out, www);
-	for (size_t i = 0; good && i < share->names.count; i++)
-		good = words_add(arena, out, share->names.word[i]);
-	for (size_t i = 0; good && i < share->redirects.count; i += 2)
-		if (share->redirects.word[i][0] != '/')
-			good = words_add(arena, out, share->redirects.word[i]);
+	for (size_t i = 0; good && i < web_site(share)->names.count; i++)
+		good = words_add(arena, out, web_site(share)->names.word[i]);
+	for (size_t i = 0; good && i < web_site(share)->redirects.count; i += 2)
+		if (web_site(share)->redirects.word[i][0] != '/')
+			good = words_add(arena, out, web_site(share)->redirects.word[i]);
 	return good;
 }
 
@@ -126,7 +127,8 @@ static void put_target(FILE *out, const char *text, size_t length)
 
 char *site_redirect(struct arena *arena, const struct cluster_share *share, size_t index)
 {
-	const char *from = share->redirects.word[index], *to = share->redirects.word[index + 1];
+	const char *from = web_site(share)->redirects.word[index],
+		   *to = web_site(share)->redirects.word[index + 1];
 	const size_t from_length = strcspn(from, "*"), to_length = strcspn(to, "*#");
 	char *text = NULL;
 	size_t size = 0;
@@ -163,7 +165,7 @@ char *site_redirect(struct arena *arena, const struct cluster_share *share, size
 
 char *site_header(struct arena *arena, const struct cluster_share *share, size_t index)
 {
-	const char *header = share->headers.word[index], *value = strchr(header, ':') + 1;
+	const char *header = web_site(share)->headers.word[index], *value = strchr(header, ':') + 1;
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out = open_memstream(&text, &size);
@@ -183,7 +185,7 @@ char *site_header(struct arena *arena, const struct cluster_share *share, size_t
 /* An application has its pages also behind the name of a script: /index.php/admin. */
 char *site_guarded(struct arena *arena, const struct cluster_share *share, size_t index)
 {
-	const char *path = share->passwords.word[index];
+	const char *path = web_site(share)->passwords.word[index];
 
 	return arena_printf(arena, "(?#%zu)" SITE_BY_HTTPS "(?:/.*\\.php)?\\Q%s\\E(?:/|$)",
 			    index / 2, path[1] ? path : "");
@@ -201,7 +203,7 @@ static char *ask_password(struct arena *arena, const struct cluster_share *share
 				      "\"%s\" { auth.backend.htpasswd.userfile = var.passwords + "
 				      "\"%s\" auth.require = ( \"\" => ( \"method\" => \"basic\", "
 				      "\"realm\" => \"%s\", \"require\" => \"valid-user\" ) ) }",
-				      condition, file, share->passwords.word[index])
+				      condition, file, web_site(share)->passwords.word[index])
 		       : NULL;
 }
 
@@ -217,7 +219,8 @@ char *site_numbered_password(struct arena *arena, const struct cluster_share *sh
 
 void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share, size_t index)
 {
-	snprintf(name, SITE_FILE_BYTES, "%s%s", share->name, share->passwords.word[index + 1]);
+	snprintf(name, SITE_FILE_BYTES, "%s%s", share->name,
+		 web_site(share)->passwords.word[index + 1]);
 	for (char *slash = name; (slash = strchr(slash, '/'));)
 		*slash = ':';
 }

@@ -6,8 +6,9 @@
 #ifndef SUPERVISOR_SERVICES_LIGHTTPD_SITE_H
 #define SUPERVISOR_SERVICES_LIGHTTPD_SITE_H
 
+#include "services/lighttpd/feature.h"
 #include "src/base/arena.h"
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 /* Whoever gives out certificates asks by http, and knows no password. */
 #define SITE_BY_HTTPS	"^(?!/\\.well-known/acme-challenge/)"

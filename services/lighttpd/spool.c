@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/lighttpd/feature.h"
 #include "services/lighttpd/request.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"

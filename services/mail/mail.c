@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "services/mail/count.h"
+#include "services/mail/feature.h"
 #include "services/mail/post.h"
 #include "services/mail/queue.h"
 #include "src/site/serving.h"
@@ -103,7 +104,7 @@ static _Noreturn void run_turn(const struct turn *turn, int folder, int report_p
  */
 static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 {
-	const uint32_t limit = site->config->mail_limit;
+	const uint32_t limit = mail_site(site->config)->limit;
 	const uint64_t now_ms = loop_now_ms();
 
 	if (now_ms - site->deferred_ms >= QUEUE_RETRY_MS) {
@@ -113,7 +114,7 @@ static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 	count_load(&site->count, mailer->root, site->config->name, time(NULL));
 	const bool paused = now_ms < site->paused_until_ms || site->deferred >= 2 * limit;
 	return (struct turn){.site = site->config,
-			     .relay = &mailer->cluster->mail_relay,
+			     .relay = mail_relay(mailer->cluster),
 			     .password = mailer->password,
 			     .attempts = paused ? 0 : count_left(&site->count, limit, time(NULL)),
 			     .retries = site->deferred < limit,
@@ -171,11 +172,11 @@ static void count_turn(struct mailer *mailer, struct site *site)
 		if (site->count_lost)
 			log_warn("write " COUNT_FOLDER "/%s", config->name);
 	}
-	site->at_limit = config->mail_limit > 0 && report->more &&
-			 count_left(&site->count, config->mail_limit, time(NULL)) == 0;
+	site->at_limit = mail_site(config)->limit > 0 && report->more &&
+			 count_left(&site->count, mail_site(config)->limit, time(NULL)) == 0;
 	if (site->at_limit && !was_at_limit)
 		log_warnx("%s: its limit of %u an hour is reached: the others wait", config->name,
-			  config->mail_limit);
+			  mail_site(config)->limit);
 }
 
 static void finish_turn(struct mailer *mailer, struct site *site)
@@ -315,10 +316,10 @@ static void load_password(struct mailer *mailer)
 	const char *given = getenv("MAIL_PASSWORD");
 	struct node_identity identity = {0};
 
-	if (!given && mailer->cluster->mail_relay.user)
+	if (!given && mail_relay(mailer->cluster)->user)
 		worker_load_identity(&identity);
 	snprintf(mailer->password, sizeof(mailer->password), "%s",
-		 given ? given : identity.mail_password);
+		 given ? given : mail_secrets(&identity.secrets)->password);
 	explicit_bzero(&identity, sizeof(identity));
 	unsetenv("MAIL_PASSWORD");
 }
@@ -354,7 +355,7 @@ int mail_worker(int argc, char **argv)
 	}
 	worker_load(&context);
 	mailer.cluster = context.cluster;
-	if (!mailer.cluster->mail_relay.url) {
+	if (!mail_relay(mailer.cluster)->url) {
 		log_warnx("found no mail-relay in cluster.conf, expected one");
 		return 1;
 	}

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "services/mail/feature.h"
 #include "src/config/cluster.h"
 
 /* Names a file with the authorities that curl trusts, if the service file sets it. */

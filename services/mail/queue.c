@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/mail/feature.h"
 #include "services/mail/post.h"
 #include "src/site/serving.h"
 #include "src/site/served.h"
@@ -129,7 +130,8 @@ static enum posted send_file(const struct turn *turn, int fd, struct turn_report
 					      [POST_NO_RELAY] = "not taken now"};
 	const char *site = turn->site->name;
 	char to[MAIL_ADDRESS_BYTES];
-	const struct post post = {turn->relay, turn->password, site, turn->site->mail_from, to};
+	const struct post post = {turn->relay, turn->password, site, mail_site(turn->site)->from,
+				  to};
 	struct stat st;
 
 	/* A second link could be to a file that the site itself may not read. */

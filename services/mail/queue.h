@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define QUEUE_FOLDER	".mail"
 #define QUEUE_RETRY_MS	(5 * 60 * 1000ULL) /* between two attempts for one message */

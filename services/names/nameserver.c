@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "services/names/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/worker/worker.h"

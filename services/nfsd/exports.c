@@ -231,7 +231,7 @@ static const struct cluster_share *next_share(const struct exports *exports,
 					      const struct domain *domain, size_t *at)
 {
 	const struct cluster *cluster = exports->cluster;
-	const struct cluster_share *const beside[] = {&cluster->certificates, &cluster->ssh};
+	const struct cluster_share *const beside[] = {cluster->certificates, cluster->ssh};
 
 	while (*at < cluster->share_count + sizeof(beside) / sizeof(beside[0])) {
 		const size_t i = (*at)++;
@@ -292,7 +292,7 @@ static bool answer_export(const struct exports *exports, struct reader *reader, 
 		flags |= EXPORT_READONLY;
 	/* The certificates' keys are root's, so that nobody else reads them, whatever file handle
 	 * he makes up. */
-	if (share == &exports->cluster->certificates)
+	if (share == exports->cluster->certificates)
 		flags &= ~(uint32_t)EXPORT_ROOTSQUASH;
 	put_number(answer, flags);
 	put_number(answer, NOBODY);

@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define EXPORTS_LINE_BYTES 4096 /* the kernel's questions are at most a page */
 

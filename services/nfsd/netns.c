@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/nfsd/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/netlink.h"

@@ -30,6 +30,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/nfsd/feature.h"
 #include "services/nfsd/netns.h"
 #include "services/nfsd/grace.h"
 #include "services/nfsd/members.h"

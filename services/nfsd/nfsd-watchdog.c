@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "services/nfsd/feature.h"
 #include "services/nfsd/stall.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/nfsd/feature.h"
 #include "services/nfsd/netns.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"

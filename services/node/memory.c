@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "services/node/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 

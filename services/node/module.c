@@ -1,5 +1,6 @@
 /* Worker `@module NAME…`: loads kernel modules, in the order given, each with what it depends on.
  */
+#include "services/node/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/modules.h"
 #include "src/worker/worker.h"

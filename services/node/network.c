@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/node/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/netlink.h"

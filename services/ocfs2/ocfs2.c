@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
+#include "services/ocfs2/feature.h"
 #include "services/ocfs2/upgrade.h"
 #include "src/base/log.h"
 #include "src/kernel/blank.h"

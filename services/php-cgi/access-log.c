@@ -24,6 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
 #include "services/php-cgi/full.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"

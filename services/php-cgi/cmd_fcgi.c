@@ -11,12 +11,12 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 enum { CONNECT_S = 5 };
 

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
 #include "services/php-cgi/task_ini.h"
 #include "services/php-cgi/turn.h"
 #include "src/base/arena.h"

@@ -15,6 +15,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
 #include "services/php-cgi/usage.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"

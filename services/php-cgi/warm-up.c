@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"

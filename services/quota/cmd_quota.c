@@ -3,12 +3,12 @@
  */
 #include <stdio.h>
 
+#include "services/quota/feature.h"
 #include "services/quota/table.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 #define MIB (1 << 20)
 

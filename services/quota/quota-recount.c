@@ -14,6 +14,7 @@
 
 #include "services/drbd/drbd.h"
 #include "services/quota/correction.h"
+#include "services/quota/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "services/drbd/drbd.h"
+#include "services/quota/feature.h"
 #include "src/site/serving.h"
 #include "services/quota/table.h"
 #include "src/site/staging.h"
@@ -67,15 +68,15 @@ static enum fill fill_of(const struct usage *usage)
  * until it is told itself. */
 static void set_limit(const struct cluster_share *share)
 {
-	const struct usage wanted = {.bytes_limit = share->quota_bytes,
-				     .files_limit = limits_files(share->quota_bytes)};
+	const struct usage wanted = {.bytes_limit = quota_site(share)->bytes,
+				     .files_limit = limits_files(quota_site(share)->bytes)};
 	struct usage found;
 
 	if (limits_read(DRBD_DEVICE, share->user, &found) < 0)
 		log_warn("%s: read what user %u has", share->name, share->user);
 	else if (limits_set(DRBD_DEVICE, share->user, &wanted) < 0)
 		log_warn("%s: limit user %u", share->name, share->user);
-	else if (share->quota_bytes > 0 &&
+	else if (quota_site(share)->bytes > 0 &&
 		 limits_set(DRBD_DEVICE, staging_user(share->user), &wanted) < 0)
 		log_warn("%s: limit its staging user", share->name);
 	else if (found.bytes_limit != wanted.bytes_limit)
@@ -196,7 +197,7 @@ static void look(const struct cluster *cluster, struct site site[CLUSTER_SHARES_
 static bool has_quotas(const struct cluster *cluster)
 {
 	for (size_t i = 0; i < cluster->share_count; i++)
-		if (cluster->share[i].quota_bytes > 0)
+		if (quota_site(&cluster->share[i])->bytes > 0)
 			return true;
 	return false;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "services/settings/bundle.h"
+#include "services/settings/feature.h"
 #include "services/settings/settings.h"
 #include "services/settings/store.h"
 #include "services/share-files/removed.h"
@@ -21,7 +22,6 @@
 #include "src/syntax/difference.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 #include "src/base/tar.h"
 
 /* Settings that the cluster has. */

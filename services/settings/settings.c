@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/settings/feature.h"
 #include "services/settings/place.h"
 #include "services/settings/store.h"
 #include "src/base/log.h"

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/share-files/feature.h"
 #include "services/share-files/share-files.h"
 #include "src/site/tree.h"
 #include "services/share-files/upload.h"
@@ -19,7 +20,6 @@
 #include "src/base/socket.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 #define TAR    "/usr/bin/tar"
 #define SELDOM 10 /* of the lines, one a second, where each of them stays */

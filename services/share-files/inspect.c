@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "src/site/served.h"
-#include "src/config/cluster.h"
 #include "services/import/htaccess.h"
+#include "src/site/site.h"
 
 #define LEFT_OUT_NAMED 20
 #define DENIALS_NAMED  200

@@ -17,6 +17,8 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
+#include "services/php-cgi/feature.h"
+#include "services/share-files/feature.h"
 #include "src/site/serving.h"
 #include "services/share-files/old-sessions.h"
 #include "src/site/served.h"
@@ -54,9 +56,9 @@ static uint64_t lifetime_of(const struct cluster_share *share, int share_fd)
 	int own = served_open(share_fd, ".", O_DIRECTORY), left = FOLDERS_MAX;
 	DIR *dir = own < 0 ? NULL : fdopendir(own);
 
-	for (size_t i = 0; i < share->php.count; i++)
-		longest = longer(longest,
-				 session_lifetime(share->php.word[i], strlen(share->php.word[i])));
+	for (size_t i = 0; i < php_site(share)->ini.count; i++)
+		longest = longer(longest, session_lifetime(php_site(share)->ini.word[i],
+							   strlen(php_site(share)->ini.word[i])));
 	for (struct dirent *entry; dir && left > 0 && (entry = readdir(dir));) {
 		if (entry->d_name[0] == '.' || entry->d_type != DT_DIR)
 			continue;

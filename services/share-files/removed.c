@@ -1,7 +1,8 @@
 #include "services/share-files/removed.h"
 
+#include "services/database/feature.h"
 #include "src/base/log.h"
-#include "src/config/cluster.h"
+#include "src/clusterfile/parse.h"
 
 /* NULL: the file has errors, which the nodes report when they check it. */
 static const struct cluster *parse(struct arena *arena, struct difference_text file)
@@ -37,7 +38,7 @@ void removed_sites_warn(struct difference_text old, struct difference_text new)
 			continue;
 		log_warnx("warning: %s is removed. Its files%s stay on the disks, and the same "
 			  "section brings them back",
-			  site->name, site->database ? " and its database" : "");
+			  site->name, database_site(site)->enabled ? " and its database" : "");
 		const struct cluster_share *added = successor(before, after, site);
 		if (added)
 			log_warnx("warning: renaming a section moves nothing: a new site starts "

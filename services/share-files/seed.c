@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/share-files/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/worker/worker.h"
@@ -73,7 +74,7 @@ int seed_make_share(int root_fd, const struct cluster_share *share, const struct
 	int filling_fd = lock_filling(root_fd, share->name, 0);
 	if (filling_fd < 0)
 		return -1;
-	int result = share->seed ? note_due(root_fd, filling_fd, share->name) : 0;
+	int result = files_site(share)->seed ? note_due(root_fd, filling_fd, share->name) : 0;
 	if (result == 0 &&
 	    ((mkdirat(filling_fd, "new", 0700) < 0 && errno != EEXIST) ||
 	     fchownat(filling_fd, "new", owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
@@ -89,7 +90,7 @@ int seed_make_share(int root_fd, const struct cluster_share *share, const struct
 bool seed_is_small(const struct cluster_share *share)
 {
 	struct tree_count count;
-	int fd = share->seed ? tree_open_path(share->seed) : -1;
+	int fd = files_site(share)->seed ? tree_open_path(files_site(share)->seed) : -1;
 
 	if (fd < 0)
 		return false;
@@ -145,14 +146,14 @@ static int copy_seed(int filling_fd, const struct cluster_share *share, gid_t gr
 		.begin_ms = now_ms,
 		.log_ms = now_ms,
 	};
-	int from_fd = tree_open_path(share->seed);
+	int from_fd = tree_open_path(files_site(share)->seed);
 	int to_fd = tree_open(filling_fd, "seed");
 	int result = -1;
 
 	if (from_fd < 0 || tree_measure(from_fd, &progress.all) < 0)
-		log_warn("%s: read its seed %s", share->name, share->seed);
+		log_warn("%s: read its seed %s", share->name, files_site(share)->seed);
 	else if (to_fd < 0 || tree_copy(from_fd, to_fd, &progress.copy) < 0 || syncfs(to_fd) < 0)
-		log_warn("%s: copy %s", share->name, share->seed);
+		log_warn("%s: copy %s", share->name, files_site(share)->seed);
 	else if (renameat(filling_fd, "seed", filling_fd, "whole") < 0)
 		log_warn("%s: rename the copy of its seed", share->name);
 	else
@@ -163,7 +164,7 @@ static int copy_seed(int filling_fd, const struct cluster_share *share, gid_t gr
 		close(to_fd);
 	if (result == 0)
 		log_info("%s: %lu files of %s, %llu KiB, in %llu ms", share->name,
-			 progress.copy.done.files, share->seed,
+			 progress.copy.done.files, files_site(share)->seed,
 			 (unsigned long long)progress.copy.done.bytes >> 10,
 			 (unsigned long long)(loop_now_ms() - progress.begin_ms));
 	return result;
@@ -221,8 +222,9 @@ int seed_fill(int root_fd, const struct cluster_share *share, gid_t group)
 		return -1;
 	}
 	if (tree_has(filling_fd, "seed"))
-		result = share->seed ? copy_seed(filling_fd, share, group)
-				     : tree_remove(filling_fd, "seed"); /* not any more */
+		result = files_site(share)->seed
+				 ? copy_seed(filling_fd, share, group)
+				 : tree_remove(filling_fd, "seed"); /* not any more */
 	if (result == 0 && tree_has(filling_fd, "whole"))
 		result = move_in(root_fd, filling_fd, share->name);
 	seed_unlock(root_fd, filling_fd, share->name);

@@ -14,11 +14,10 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_SEED_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_SEED_H
 
+#include "src/site/site.h"
 #include "src/site/tree.h"
-#include "src/config/cluster.h"
 
-#define FILLING	   ".filling" /* beside the shares: what is on its way into them */
-#define SHARE_MODE 0750	      /* of the directory: its user, and the web server's group */
+#define FILLING ".filling" /* beside the shares: what is on its way into them */
 
 /* Makes the directory of a share that has none, and notes that its seed is due. -1 with errno. */
 int seed_make_share(int root_fd, const struct cluster_share *share, const struct tree_owner *owner);

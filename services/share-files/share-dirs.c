@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/share-files/feature.h"
 #include "services/share-files/make.h"
 #include "services/share-files/seed.h"
 #include "services/share-files/share-files.h"

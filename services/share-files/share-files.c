@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "services/share-files/complete.h"
+#include "services/share-files/feature.h"
 #include "services/share-files/make.h"
 #include "services/share-files/seed.h"
 #include "services/share-files/sweep.h"
@@ -99,7 +100,7 @@ int share_files_seed(const char *directory, gid_t group)
 	complete_recover_all(&context, root_fd);
 	for (size_t i = 0; i < count; i++) {
 		due[i] = is_ours(&context, root_fd, &share[i]);
-		files[i] = due[i] ? files_of(share[i].seed) : 0;
+		files[i] = due[i] ? files_of(files_site(&share[i])->seed) : 0;
 	}
 	for (;;) {
 		size_t next = count;

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/share-files/feature.h"
 #include "src/site/serving.h"
 #include "src/site/served.h"
 #include "src/site/tree.h"

@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/quota/feature.h"
 #include "services/quota/table.h"
 #include "services/share-files/complete.h"
 #include "services/share-files/inspect.h"
@@ -291,9 +292,9 @@ static void tell_no_room(struct upload *u)
 	char quota[80] = "";
 
 	fstatvfs(u->root_fd, &disk);
-	if (u->share->quota_bytes > 0)
+	if (quota_site(u->share)->bytes > 0)
 		snprintf(quota, sizeof(quota), "the site's quota is %.1f MiB, and ",
-			 (double)u->share->quota_bytes / MIB);
+			 (double)quota_site(u->share)->bytes / MIB);
 	tell(u, UPLOAD_FAILED,
 	     "the archive does not fit: %sthe disk has %.1f MiB left; nothing was changed", quota,
 	     (double)disk.f_bavail * (double)disk.f_frsize / MIB);
@@ -527,7 +528,7 @@ static bool is_possible(struct upload *u)
 
 	u->share = cluster_find_share(u->context.cluster, r->share);
 	if (u->share == NULL) {
-		tell(u, UPLOAD_FAILED, "found \"%s\", expected a [share ...] of the cluster file",
+		tell(u, UPLOAD_FAILED, "found \"%s\", expected a [site ...] of the cluster file",
 		     r->share);
 		return false;
 	}
@@ -563,8 +564,8 @@ static int serve(struct upload *u, gid_t group)
 	if (!is_possible(u))
 		return -1;
 	const uid_t user = u->share->user;
-	u->owner =
-		(struct tree_owner){u->share->quota_bytes > 0 ? staging_user(user) : user, group};
+	u->owner = (struct tree_owner){quota_site(u->share)->bytes > 0 ? staging_user(user) : user,
+				       group};
 	complete_unpacking(u->context.self->name, u->unpacking);
 	if (complete_recover(u->share_fd, u->filling_fd, u->share->name, u->context.self->name) < 0)
 		failed(u, "complete what was interrupted before");

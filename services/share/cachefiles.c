@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/share/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/disks.h"

@@ -31,6 +31,8 @@
 #include <unistd.h>
 
 #include "services/changes/changes.h"
+#include "services/quota/feature.h"
+#include "services/share/feature.h"
 #include "services/share/moved.h"
 #include "services/share/server_probe.h"
 #include "services/share/stuck.h"
@@ -165,7 +167,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	const bool stays = strcmp(context->self->role, "php") == 0 && changes_count(share);
 	const bool told = stays && access(CHANGES_HEARD, F_OK) == 0;
 	/* PHP ignores the result of close(2), so write(2) itself must report the quota. */
-	const bool waits = strcmp(context->self->role, "php") == 0 && share->quota_bytes > 0;
+	const bool waits = strcmp(context->self->role, "php") == 0 && quota_site(share)->bytes > 0;
 	bool cached = strcmp(context->self->role, "web") != 0 && cache_is_active();
 	if (strcmp(context->self->role, "web") == 0)
 		flags |= MS_RDONLY | MS_NOSYMFOLLOW;
@@ -380,11 +382,11 @@ int share_worker(int argc, char **argv)
 	}
 	worker_load(&context);
 	const struct cluster_share *share =
-		strcmp(argv[1], CERTIFICATES) == 0 ? &context.cluster->certificates
-		: strcmp(argv[1], SSH_KEYS) == 0   ? &context.cluster->ssh
+		strcmp(argv[1], CERTIFICATES) == 0 ? context.cluster->certificates
+		: strcmp(argv[1], SSH_KEYS) == 0   ? context.cluster->ssh
 						   : cluster_find_share(context.cluster, argv[1]);
 	if (share == NULL || share->address == NULL) {
-		log_warnx("found \"%s\", expected a [share …] of the cluster file", argv[1]);
+		log_warnx("found \"%s\", expected a [site …] of the cluster file", argv[1]);
 		return 2;
 	}
 	const struct in_addr address =

@@ -16,6 +16,8 @@
 #ifndef SUPERVISOR_SERVICES_SSH_DOOR_H
 #define SUPERVISOR_SERVICES_SSH_DOOR_H
 
+#include "services/ssh/feature.h"
+
 #define DOOR_NAME	   "ssh-door"
 #define DOOR_KEYS	   "/run/ssh/keys"
 #define DOOR_SOCKETS	   "/run/transfer-" /* and the site's name */

@@ -23,6 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/syntax/values.h"

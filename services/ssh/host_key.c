@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define TYPE	   "ssh-ed25519"
 #define LINE_BYTES 70 /* of base64, as ssh-keygen has them */

@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "services/share-files/seed.h"
 #include "src/base/log.h"
+#include "src/site/site.h"
 
 static void restore(const char *directory)
 {

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "services/ssh/door.h"
+#include "services/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/worker/clients.h"

@@ -19,6 +19,7 @@
 
 #include "services/ssh/door.h"
 #include "services/ssh/command.h"
+#include "services/ssh/feature.h"
 #include "services/ssh/pump.h"
 #include "services/ssh/site_mode.h"
 #include "services/ssh/uploads.h"

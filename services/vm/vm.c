@@ -23,6 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/vm/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 

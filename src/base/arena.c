@@ -73,6 +73,12 @@ char *arena_printf(struct arena *arena, const char *fmt, ...)
 	return text;
 }
 
+void arena_wipe(struct arena *arena)
+{
+	for (struct arena_block *block = arena->head; block; block = block->next)
+		explicit_bzero(block->data, block->used);
+}
+
 void arena_free(struct arena *arena)
 {
 	while (arena->head) {

@@ -24,6 +24,8 @@ char *arena_printf(struct arena *arena, const char *fmt, ...) __attribute__((for
  * It begins as NULL with none, and grows by this alone. NULL on ENOMEM.
  */
 void *arena_grow(struct arena *arena, void *vector, size_t count, size_t element_bytes);
+/* Zeroes everything that was allocated: for an arena that held secrets. */
+void arena_wipe(struct arena *arena);
 /* Frees everything; the arena is empty again. */
 void arena_free(struct arena *arena);
 

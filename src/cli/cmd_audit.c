@@ -6,12 +6,13 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/clusterfile/reader.h"
 #include "src/config/config.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
+#include "src/feature/feature.h"
 #include "src/process/audit.h"
 #include "src/process/seccomp.h"
-#include "src/worker/worker.h"
 
 struct judged {
 	char name[SERVICE_NAME_BYTES];
@@ -147,6 +148,7 @@ int cmd_audit(int argc, char **argv)
 		.profile = options.profile,
 		.node = options.node,
 		.accounts = options.accounts,
+		.reader = &cluster_reader,
 		.worker_known = worker_known,
 		.filter_good = seccomp_good,
 	};

@@ -9,10 +9,11 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/clusterfile/reader.h"
 #include "src/compile/check.h"
 #include "src/cli/client.h"
+#include "src/feature/feature.h"
 #include "src/process/seccomp.h"
-#include "src/worker/worker.h"
 
 /* "FILE:LINE: TEXT"; some are about no line, or no file. */
 static void json_finding(bool *first, const char *finding)
@@ -71,6 +72,7 @@ int cmd_check(int argc, char **argv)
 		.profile = options.profile,
 		.node = options.node,
 		.accounts = options.accounts,
+		.reader = &cluster_reader,
 		.worker_known = worker_known,
 		.filter_good = seccomp_good,
 	};

@@ -9,6 +9,7 @@
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
+#include "src/cli/key_help.h"
 
 #define PATIENCE_MS 500
 
@@ -75,6 +76,15 @@ static void offer_verbs(const struct typed *typed)
 	}
 }
 
+static void offer_keys(const struct typed *typed)
+{
+	const struct key *key;
+
+	for (size_t i = 0; (key = key_at(i)); i++)
+		if (!strchr(key->name, '*') && !verb_find(key->name))
+			offer(typed, key->name, "", key->help);
+}
+
 static void offer_options(const struct typed *typed, const struct verb *row)
 {
 	for (size_t i = 0; option_at(i); i++) {
@@ -108,6 +118,8 @@ static void offer_meant(struct typed *typed, const char *word, const char *help)
 
 	if (strcmp(word, "VERB") == 0)
 		offer_verbs(typed);
+	else if (strcmp(word, "KEY") == 0)
+		offer_keys(typed);
 	else if (!isupper((unsigned char)word[0]))
 		offer(typed, word, "", help);
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {

@@ -5,6 +5,7 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/clusterfile/reader.h"
 #include "src/config/config.h"
 #include "src/config/timers.h"
 #include "src/cli/client.h"
@@ -66,7 +67,7 @@ int cmd_timers(int argc, char **argv)
 {
 	static struct config_report report;
 	struct client_options options;
-	struct config_source source = {0};
+	struct config_source source = {.reader = &cluster_reader};
 	struct timers timers;
 
 	if (client_options(argc, argv, 0, 1, &options) < 0)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "src/base/log.h"
+#include "src/base/option.h"
 #include "src/syntax/values.h"
 #include "src/cli/answer.h"
 #include "src/cli/site_arguments.h"
@@ -13,29 +14,29 @@
 #define PLACE(member) offsetof(struct client_options, member)
 
 static const struct option options[] = {
-	{"--accounts", "DIR", NULL, PLACE(accounts), "where passwd and group are, if not in /etc"},
-	{"--back", NULL, NULL, PLACE(back), "what was there before the last ones"},
-	{"--check", NULL, NULL, PLACE(check), "only say what it would do"},
-	{"--config", "DIR", NULL, PLACE(config), "the configuration, if not in /etc/supervisor"},
-	{"--default", NULL, NULL, PLACE(as_default), "as many as its file says"},
-	{"--emergency-shell", "PROGRAM", NULL, 0, "runs on the console when boot cannot go on"},
-	{"--exec", "PROGRAM", NULL, PLACE(program), "run it for each event"},
-	{"--follow", NULL, "-f", PLACE(follow), "go on with what it writes from now on"},
-	{"--force", NULL, NULL, PLACE(force), "even if others need it or are in its way"},
-	{"--kexec", NULL, NULL, PLACE(kexec), "into the kernel that is loaded, past the firmware"},
-	{"--lines", "N", "-n", PLACE(lines), "so many of the last lines (50)"},
-	{"--link", "NAME", NULL, PLACE(link), "have this symbolic link lead there at the end"},
-	{"--no-wait", NULL, NULL, PLACE(no_wait), "return at once, not when it is done"},
-	{"--node", "NAME", NULL, PLACE(node), "as this node of cluster.conf"},
-	{"--profile", "NAME", NULL, PLACE(profile), "the services of this profile"},
-	{"--replace", NULL, NULL, PLACE(replace), "in place of all that is there"},
-	{"--stats", NULL, NULL, PLACE(stats), "round trips, losses, packets"},
-	{"--watch", NULL, NULL, PLACE(watch), "events as they happen"},
-	{"--yes", NULL, NULL, PLACE(yes), "do not ask"},
+	{"--accounts", "DIR", NULL, PLACE(accounts), "directory of passwd and group (/etc)"},
+	{"--back", NULL, NULL, PLACE(back), "return to the previous configuration"},
+	{"--check", NULL, NULL, PLACE(check), "only show what would change"},
+	{"--config", "DIR", NULL, PLACE(config), "configuration directory (/etc/supervisor)"},
+	{"--default", NULL, NULL, PLACE(as_default), "use the size from the service file"},
+	{"--emergency-shell", "PROGRAM", NULL, 0, "run it on the console if boot fails"},
+	{"--exec", "PROGRAM", NULL, PLACE(program), "run the program for each event"},
+	{"--follow", NULL, "-f", PLACE(follow), "keep printing new output"},
+	{"--force", NULL, NULL, PLACE(force), "continue despite dependencies or warnings"},
+	{"--kexec", NULL, NULL, PLACE(kexec), "boot the loaded kernel, without the firmware"},
+	{"--lines", "N", "-n", PLACE(lines), "number of last lines to show (50)"},
+	{"--link", "NAME", NULL, PLACE(link), "point this symbolic link at the new files"},
+	{"--no-wait", NULL, NULL, PLACE(no_wait), "do not wait for the result"},
+	{"--node", "NAME", NULL, PLACE(node), "act as this node of cluster.conf"},
+	{"--profile", "NAME", NULL, PLACE(profile), "use the services of this profile"},
+	{"--replace", NULL, NULL, PLACE(replace), "remove the files that are there"},
+	{"--stats", NULL, NULL, PLACE(stats), "show round-trip times, losses and packet counts"},
+	{"--watch", NULL, NULL, PLACE(watch), "print events as they happen"},
+	{"--yes", NULL, NULL, PLACE(yes), "do not ask for confirmation"},
 	/* These are every verb's. */
-	{"--run", "DIR", NULL, PLACE(run_dir), "whom to ask, if not the one of /run/supervisor"},
-	{"--json", NULL, NULL, PLACE(json), "answer in JSON, errors too"},
-	{"--help", NULL, "-h", PLACE(help), "this text"},
+	{"--run", "DIR", NULL, PLACE(run_dir), "directory of the control socket (/run/supervisor)"},
+	{"--json", NULL, NULL, PLACE(json), "print JSON, for errors too"},
+	{"--help", NULL, "-h", PLACE(help), "print this text"},
 };
 
 #define COUNT	   (sizeof(options) / sizeof(options[0]))
@@ -94,20 +95,6 @@ static int refuse_option(const char *verb, const char *word)
 	usage_error(verb, "unknown option %s%s%s%s", word, hint ? ", did you mean " : "",
 		    hint ? hint : "", hint ? "?" : "");
 	return -1;
-}
-
-bool option_value(char **argv, int *at, const char *name, const char **value)
-{
-	const size_t length = strlen(name);
-	const char *word = argv[*at], *next = argv[*at + 1];
-
-	if (strncmp(word, name, length) != 0 || (word[length] && word[length] != '='))
-		return false;
-	if (!word[length] && (!next || strncmp(next, "--", 2) == 0))
-		return false;
-	*value = word[length] ? word + length + 1 : next;
-	*at += !word[length];
-	return true;
 }
 
 /* The option at argv[*at]; -1 after a message. */

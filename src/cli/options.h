@@ -41,8 +41,4 @@ bool option_is_known(const struct option *option, const char *verb);
  */
 int client_options(int argc, char **argv, int least, int most, struct client_options *options);
 
-/* Whether argv[*at] is NAME=VALUE, or NAME with the value in the next word, which *at moves on to
- * then. A next word that is an option itself is no value. */
-bool option_value(char **argv, int *at, const char *name, const char **value);
-
 #endif

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/syntax/host.h"
+#include "src/site/site.h"
 #include "src/cli/client.h"
 #include "src/cli/verbs.h"
 
@@ -57,7 +57,7 @@ static void resolve_sites(const char *usage, struct client_options *options)
 	for (int i = 0; i < options->arguments && *usage; i++) {
 		const char *word = usage + (*usage == '['), *argument = options->argument[i];
 		const size_t length = strcspn(word, " ]");
-		if (strncmp(word, "SITE", 4) == 0 || strncmp(word, "SHARE", 5) == 0)
+		if (strncmp(word, "SITE", 4) == 0)
 			options->argument[i] = with_site_name(argument, 0, "/");
 		else if (strlen(argument) != length || strncmp(word, argument, length) != 0)
 			return; /* another way to use the verb */

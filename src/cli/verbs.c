@@ -8,7 +8,8 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/embedded.h"
-#include "src/syntax/keys.h"
+#include "src/cli/key_help.h"
+#include "src/feature/feature.h"
 #include "src/syntax/values.h"
 #include "src/cli/answer.h"
 #include "src/cli/commands.h"
@@ -17,77 +18,87 @@
 static int cmd_help(int argc, char **argv);
 static int cmd_version(int argc, char **argv);
 
-static const struct verb verbs[] = {
-	{"status", cmd_status, "[SERVICE...]", "services of this node and their states"},
-	{"members", cmd_members, "[--stats]", "nodes of the cluster, seen from here"},
-	{"members", cmd_members, "--watch [--exec=PROGRAM]", "what happens to them, as it happens"},
-	{"why", cmd_why, "[SERVICE]", "what it waits for in the end; or all"},
-	{"lease", cmd_lease, "", "who holds the service addresses"},
-	{"lease", cmd_lease, "move LEASE [NODE] [--no-wait]", "have another node hold it"},
-	{"drain", cmd_drain, "[NODE] [--force] [--no-wait]", "move all away, for switching it off"},
-	{"undrain", cmd_drain, "[NODE] [--no-wait]", "it takes part again"},
-	{"fence", cmd_fence, "", "which data node may write, and why"},
-	{"fence", cmd_fence, "confirm NODE [--yes] [--no-wait]",
-	 "say that the other data node is off"},
-	{"fence", cmd_fence, "discard NODE [--yes] [--no-wait]",
-	 "give up what only this node's disk has"},
-	{"fence-peer", cmd_fence_peer, "[RESOURCE]", "DRBD's handler: 7 if the peer is fenced"},
-	{"timers", cmd_timers, "[DIR]", "failover's times, and what they obey"},
-	{"start", cmd_operate, "SERVICE... [--force] [--no-wait]", "start it and all it requires"},
+/* `help` lists these, then the features' verbs, then the others. */
+static const struct verb first_verbs[] = {
+	{"status", cmd_status, "[SERVICE...]", "show the services of this node"},
+	{"members", cmd_members, "[--stats]", "show the nodes, as this node sees them"},
+	{"members", cmd_members, "--watch [--exec=PROGRAM]",
+	 "print membership events as they happen"},
+	{"why", cmd_why, "[SERVICE]", "show what a service or the node waits for"},
+	{"lease", cmd_lease, "", "show which node holds each service address"},
+	{"lease", cmd_lease, "move LEASE [NODE] [--no-wait]",
+	 "move a service address to another node"},
+	{"drain", cmd_drain, "[NODE] [--force] [--no-wait]",
+	 "move all work off a node before it stops"},
+	{"undrain", cmd_drain, "[NODE] [--no-wait]", "return a drained node to service"},
+	{"timers", cmd_timers, "[DIR]", "show the failover timers and their rules"},
+	{"start", cmd_operate, "SERVICE... [--force] [--no-wait]",
+	 "start a service and what it requires"},
 	{"stop", cmd_operate, "SERVICE... [--force] [--no-wait]",
-	 "stop it, by force what needs it too"},
-	{"restart", cmd_operate, "SERVICE... [--force] [--no-wait]", "stop it, then start it"},
+	 "stop a service; --force: its dependents too"},
+	{"restart", cmd_operate, "SERVICE... [--force] [--no-wait]",
+	 "stop a service, then start it"},
 	{"reload", cmd_reload, "[SERVICE] [--no-wait]",
-	 "change what changed in files; one service"},
-	{"reload", cmd_reload, "--check [FILE|DIR]", "what it would do; FILE: as cluster.conf"},
-	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
-	 "give the whole cluster other settings"},
-	{"apply", cmd_apply, "--back [--yes]", "take the last ones back"},
+	 "apply changed files, or reload one service"},
+	{"reload", cmd_reload, "--check [FILE|DIR]", "show what a reload would change"},
 	{"scale", cmd_scale, "SERVICE N|--default [--no-wait]",
-	 "give a pool N members until it boots"},
-	{"kill", cmd_kill, "SERVICE [SIGNAL]", "signal all its processes (TERM)"},
-	{"log", cmd_log, "SERVICE [--follow] [--lines=N]", "what it wrote"},
-	{"fill", cmd_fill, "SHARE[/PATH] [FILE|DIR] [--replace] [--link=NAME]",
-	 "put files into a share"},
-	{"database", cmd_database, "", "the sites' databases"},
-	{"database", cmd_database, "access SITE", "where it is, and its password"},
-	{"database", cmd_database, "dump SITE", "write one to standard output"},
-	{"database", cmd_database, "load SITE [FILE] [--force]", "put such a file into one"},
-	{"certificate", cmd_certificate, "", "the sites' certificates, and until when"},
-	{"certificate", cmd_certificate, "put SITE [FILE...]", "take one's own: its key and chain"},
-	{"certificate", cmd_certificate, "remove SITE", "do without one's own again"},
-	{"certificate", cmd_certificate, "renew SITE", "get a new key and certificate now"},
-	{"quota", cmd_quota, "", "what each site has filled, and may fill"},
-	{"learn", cmd_learn, "SERVICE [SECONDS] [--force]", "which system calls it makes"},
-	{"poweroff", cmd_shut_down, "", "stop all in order, then switch off"},
-	{"reboot", cmd_shut_down, "[--kexec]", "likewise, then start again"},
-	{"halt", cmd_shut_down, "", "likewise, then stand still"},
+	 "resize a pool until the next boot"},
+	{"kill", cmd_kill, "SERVICE [SIGNAL]", "send a signal to its processes (TERM)"},
+	{"log", cmd_log, "SERVICE [--follow] [--lines=N]", "show the output of a service"},
+	{0},
+};
+
+static const struct verb last_verbs[] = {
+	{"learn", cmd_learn, "SERVICE [SECONDS] [--force]", "record the system calls of a service"},
+	{"poweroff", cmd_shut_down, "", "stop all services, then power off"},
+	{"reboot", cmd_shut_down, "[--kexec]", "stop all services, then reboot"},
+	{"halt", cmd_shut_down, "", "stop all services, then halt"},
 	{"check", cmd_check, "[DIR] [--profile=NAME] [--node=NAME] [--accounts=DIR]",
-	 "find what is wrong in a configuration"},
+	 "check a configuration for errors"},
 	{"audit", cmd_audit,
 	 "[SERVICE] [--profile=NAME] [--node=NAME] [--config=DIR] [--accounts=DIR]",
-	 "what services may still do, as a score"},
-	{"import", cmd_import, "FILE|DIR", "a systemd unit or .htaccess, in our words"},
-	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "ask one PHP node directly"},
-	{"keygen", cmd_keygen, "", "make a node's pair of keys"},
-	{"image", cmd_tool, "--profile=ROLE --out=DIR", "bake the VM image of a role"},
-	{"demo", cmd_tool, "[VERB...]", "a cluster of six VMs on this machine"},
-	{"completion", cmd_completion, "bash|zsh|fish", "a script that completes all this"},
-	{"version", cmd_version, "", "this program's version"},
-	{"help", cmd_help, "[VERB|KEY]", "this text, a verb's, a configuration key's"},
+	 "rate the sandboxes of the services"},
+	{"keygen", cmd_keygen, "", "generate a key pair for a node"},
+	{"image", cmd_tool, "--profile=ROLE --out=DIR", "build the VM image of a role"},
+	{"demo", cmd_tool, "[VERB...]", "run a cluster of six VMs on this machine"},
+	{"completion", cmd_completion, "bash|zsh|fish", "print a shell completion script"},
+	{"version", cmd_version, "", "print the version"},
+	{"help", cmd_help, "[VERB|KEY]", "explain a verb or a configuration key"},
+	{"help", cmd_help, "keys", "list all configuration keys"},
 	{"", NULL,
 	 "--profile=NAME [--node=NAME] [--config=DIR] [--run=DIR] [--emergency-shell=PROGRAM]",
 	 "supervise"},
-	{NULL, NULL, NULL, NULL},
+	{0},
 };
 
 /* Options that everybody tries, and the verbs that they mean. */
 static const char *const alias[][2] = {
 	{"--help", "help"}, {"-h", "help"}, {"--version", "version"}};
 
+#define ROWS_MAX 128
+
+/* Returns the new number of rows. */
+static size_t append(struct verb *joined, size_t count, const struct verb *table)
+{
+	for (const struct verb *row = table; row && row->name; row++) {
+		if (count + 1 == ROWS_MAX)
+			fatalx("the features' verbs do not fit: raise ROWS_MAX");
+		joined[count++] = *row;
+	}
+	return count;
+}
+
 const struct verb *verb_table(void)
 {
-	return verbs;
+	static struct verb joined[ROWS_MAX];
+
+	if (joined->name)
+		return joined;
+	size_t count = append(joined, 0, first_verbs);
+	for (const struct feature *const *feature = features; *feature; feature++)
+		count = append(joined, count, (*feature)->verbs);
+	append(joined, count, last_verbs);
+	return joined;
 }
 
 bool verb_is(const struct verb *row, const char *name)
@@ -97,7 +108,7 @@ bool verb_is(const struct verb *row, const char *name)
 
 static const struct verb *find_row(const char *name)
 {
-	const struct verb *row = verbs;
+	const struct verb *row = verb_table();
 
 	while (row->name && strcmp(row->name, name) != 0)
 		row++;
@@ -162,16 +173,16 @@ static int help_all(void)
 	      "                  [--emergency-shell=PROGRAM]\n"
 	      "       supervisor VERB [ARGUMENT...] [--run=DIR] [--json]\n\n"
 	      "Init, service supervisor and cluster member in one program. With --profile it\n"
-	      "supervises: as PID 1 of a machine or of a container, or as any process. With a\n"
-	      "verb it talks to the one that does:\n\n",
+	      "runs the profile's services: as PID 1 of a machine or container, or as an\n"
+	      "ordinary process. A verb sends a command to that process:\n\n",
 	      stdout);
-	for (const struct verb *row = verbs; row->run; row++)
+	for (const struct verb *row = verb_table(); row->run; row++)
 		print_row(row);
-	fputs("\nsupervisor help VERB explains its options.\n"
-	      "Which supervisor: --run=DIR, else $SUPERVISOR_RUN, else /run/supervisor.\n"
-	      "Exit codes: 0 fine, 1 no, 2 wrong usage; of one that supervises: 0 stopped as\n"
-	      "asked, 1 cannot run, 2 wrong usage, 3 stopped by force, 4 halt, 133 reboot,\n"
-	      "128 + signal crashed. Manual: supervisor(8).\n",
+	fputs("\nsupervisor help VERB explains its options. Manual: supervisor(8).\n"
+	      "The control socket is in --run=DIR, $SUPERVISOR_RUN or /run/supervisor.\n"
+	      "Exit codes of a verb: 0 success, 1 failure, 2 wrong usage.\n"
+	      "With --profile: 0 stopped as requested, 1 cannot run, 2 wrong usage,\n"
+	      "3 stopped by force, 4 halt, 133 reboot, 128 + signal crashed.\n",
 	      stdout);
 	return EXIT_FINE;
 }
@@ -219,21 +230,20 @@ static int help_json(const char *name)
 	bool first = true;
 
 	json_open(&first, NULL, '[');
-	for (const struct verb *row = verbs; row->name; row++)
+	for (const struct verb *row = verb_table(); row->name; row++)
 		if (!name || verb_is(row, name))
 			json_row(&first, row);
 	json_close(&first, ']');
 	return EXIT_FINE;
 }
 
-#define VERBS (sizeof(verbs) / sizeof(verbs[0]) - 2)
-
 /* For nearest(). */
 static const char *name_at(size_t index, const void *or_key)
 {
-	if (index < VERBS)
-		return verbs[index].name;
-	return or_key ? key_name(index - VERBS) : NULL;
+	for (const struct verb *row = verb_table(); row->run; row++)
+		if (index-- == 0)
+			return row->name;
+	return or_key && key_at(index) ? key_at(index)->name : NULL;
 }
 
 /* `or_key`: " or key" where it could have been one, else NULL. */
@@ -246,14 +256,6 @@ static int refuse_verb(const char *name, const char *or_key)
 	return EXIT_USAGE;
 }
 
-static void print_key(const char *where, const char *name, const char *help)
-{
-	char text[512];
-
-	snprintf(text, sizeof(text), "%s: %s\n  %s", where, name, help);
-	answer_line(text);
-}
-
 static int cmd_help(int argc, char **argv)
 {
 	struct client_options options;
@@ -261,16 +263,20 @@ static int cmd_help(int argc, char **argv)
 	if (client_options(argc, argv, 0, 1, &options) < 0)
 		return EXIT_USAGE;
 	char *name = options.arguments ? (char *)(uintptr_t)options.argument[0] : NULL;
+	if (name && strcmp(name, "keys") == 0) {
+		key_help_all(options.json);
+		return EXIT_FINE;
+	}
 	if (name && !verb_find(name))
 		key_spell(name);
 	if (name && !verb_find(name))
-		return key_help(name, print_key) ? EXIT_FINE : refuse_verb(name, " or key");
+		return key_help(name) ? EXIT_FINE : refuse_verb(name, " or key");
 	if (options.json)
 		return help_json(name);
 	if (!name)
 		return help_all();
 	verb_help(name);
-	key_help(name, print_key); /* there may be one of the same name */
+	key_help(name); /* there may be one of the same name */
 	return EXIT_FINE;
 }
 

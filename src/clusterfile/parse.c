@@ -1,15 +1,11 @@
-#include "src/config/cluster.h"
+#include "src/clusterfile/parse.h"
 
 #include <arpa/inet.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "src/syntax/host.h"
 #include "src/syntax/lines.h"
-#include "src/syntax/mail.h"
 #include "src/clusterfile/site_keys.h"
-#include "services/ssh/ssh_key.h"
 #include "src/config/timers.h"
 #include "src/syntax/values.h"
 
@@ -18,8 +14,6 @@
 #define LEASE_MS	1000
 #define NFS_LEASE_MS	35000
 #define NFS_GRACE_MS	15000
-#define ROOT_BYTES_MAX	4096
-#define SECTIONS_MAX	(CLUSTER_NODES_MAX + CLUSTER_ADDRESSES_MAX + CLUSTER_SHARES_MAX)
 
 /* The entry that the present section describes. */
 static struct cluster_node *node(struct parser *parser)
@@ -36,81 +30,6 @@ static bool set_operators(struct parser *parser, const struct place *place, cons
 {
 	return strcmp(value, "none") == 0 ||
 	       words_split(parser->arena, place, value, &parser->operators);
-}
-
-static bool set_ssh_port(struct parser *parser, const struct place *place, const char *value)
-{
-	int64_t port;
-
-	if (!value_number(place, value, 1, 65535, &port))
-		return false;
-	if (port == 80 || port == 443)
-		return place_expected(place, value, "a port that is not the web server's");
-	parser->cluster->ssh_port = (uint16_t)port;
-	return true;
-}
-
-static bool is_nameserver(const struct place *place, const char *word)
-{
-	struct in_addr address;
-
-	return value_ipv4(place, word, &address);
-}
-
-static bool set_database(struct parser *parser, const struct place *place, const char *value)
-{
-	parser->database = (struct reference){place->line, value};
-	return true;
-}
-
-static bool is_timeserver(const struct place *place, const char *word)
-{
-	char name[HOST_BYTES];
-	struct in_addr address;
-
-	return inet_pton(AF_INET, word, &address) == 1 || value_host(place, word, name);
-}
-
-static bool set_acme(struct parser *parser, const struct place *place, const char *value)
-{
-	static const char scheme[] = "https://";
-
-	if (strncmp(value, scheme, strlen(scheme)) != 0 || !value[strlen(scheme)] ||
-	    strpbrk(value, " \t\"\\"))
-		return place_expected(place, value,
-				      "the address of an ACME server's directory, https://…");
-	parser->cluster->acme = value;
-	return true;
-}
-
-/* It begins as each certificate does: SEQUENCE, with two bytes for its length. */
-static bool set_acme_root(struct parser *parser, const struct place *place, const char *value)
-{
-	uint8_t bytes[ROOT_BYTES_MAX];
-	size_t length = 0;
-
-	if (sodium_base642bin(bytes, sizeof(bytes), value, strlen(value), NULL, &length, NULL,
-			      sodium_base64_VARIANT_ORIGINAL) != 0 ||
-	    length < 4 || bytes[0] != 0x30 || bytes[1] != 0x82 ||
-	    (size_t)(bytes[2] << 8 | bytes[3]) + 4 != length)
-		return place_wrong(place,
-				   "found no certificate, expected the lines of one in PEM as a "
-				   "single word, without BEGIN and END");
-	parser->cluster->acme_root = value;
-	return true;
-}
-
-static bool set_mail_relay(struct parser *parser, const struct place *place, const char *value)
-{
-	return value_mail_relay(parser->arena, place, value, &parser->cluster->mail_relay);
-}
-
-static bool set_backup_key(struct parser *parser, const struct place *place, const char *value)
-{
-	const char *key;
-
-	return value_ssh_key(parser->arena, place, value, &key) &&
-	       cluster_add_word(parser, place, &parser->cluster->backup_keys, key);
 }
 
 static bool set_node_key(struct parser *parser, const struct place *place, const char *value)
@@ -177,109 +96,83 @@ static bool set_address_prefer(struct parser *parser, const struct place *place,
 #define AT_NODE(member)	   offsetof(struct cluster_node, member)
 #define AT_ADDRESS(member) offsetof(struct cluster_address, member)
 
-const struct key top_keys[] = {
-	{"cluster", "the cluster's name", REQUIRED, KIND_NAME, .at = AT(name)},
-	{"voters", "the nodes whose majority decides; an odd number", REQUIRED | COMMAS,
-	 .set = set_voters, .parts = PART(CLUSTER_NODES)},
-	{"operators",
-	 "nodes whose commands and settings the others obey; none; default the data nodes", COMMAS,
-	 .set = set_operators, .parts = PART(CLUSTER_NODES)},
-	{"lease",
-	 "500ms to 30s, default 1s: how long a lease lasts. All times of failover follow from it: "
-	 "supervisor timers",
-	 0, KIND_TIME, .at = AT(timers.lease), .least = TIMERS_LEASE_MIN_MS,
-	 .most = TIMERS_LEASE_MAX_MS, .step = 100, .parts = PART(CLUSTER_TIMES)},
-	{"strict-reads",
-	 "yes: a data node goes on alone only once the lost one cannot even answer reads any more; "
-	 "default no",
+const struct key own_top_keys[] = {
+	{"cluster", "required", "name of the cluster, at most 16 characters", REQUIRED, KIND_NAME,
+	 .at = AT(name)},
+	{"voters", "required", "nodes that vote, an odd number; a majority of them must be alive",
+	 REQUIRED | COMMAS, .set = set_voters, .parts = PART(CLUSTER_NODES)},
+	{"operators", "the data nodes",
+	 "nodes that may apply settings, drain other nodes and move their addresses, or `none`",
+	 COMMAS, .set = set_operators, .parts = PART(CLUSTER_NODES)},
+	{"lease", "`1s`",
+	 "duration of a lease, 500ms to 30s; all failover times are derived from it", 0, KIND_TIME,
+	 .at = AT(timers.lease), .least = TIMERS_LEASE_MIN_MS, .most = TIMERS_LEASE_MAX_MS,
+	 .step = 100, .parts = PART(CLUSTER_TIMES)},
+	{"strict-reads", "`no`",
+	 "`yes`: a data node continues alone only after the lost data node can no longer serve "
+	 "reads",
 	 0, KIND_BOOL, .at = AT(strict_reads), .parts = PART(CLUSTER_TIMES)},
-	{"gossip-port", "UDP port of the gossip, default 7946", 0, KIND_PORT, .at = AT(gossip_port),
-	 .least = 1, .most = 65535},
-	{"ssh-port", "the port of SSH at the web address, for the sites' owners; default 22",
-	 .set = set_ssh_port},
-	{"backup-key",
-	 "the public SSH key of a backup: it may fetch the files of all sites, and change none; "
-	 "default none",
-	 REPEATS, .set = set_backup_key, .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
-	{"balance",
-	 "which php node makes a page: least-connection (default), or sticky: always the same one "
-	 "for a visitor",
-	 0, KIND_WORD, .at = AT(balance), .words = BALANCE_WORDS,
-	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
-	{"gateway", "the default route of all nodes; default none", 0, KIND_IPV4, .at = AT(gateway),
-	 .parts = PART(CLUSTER_NODES)},
+	{"gossip-port", "`7946`", "UDP port for gossip, and TCP port for distributing settings", 0,
+	 KIND_PORT, .at = AT(gossip_port), .least = 1, .most = 65535},
+	{"gateway", "none", "IPv4 address of the default router of all nodes", 0, KIND_IPV4,
+	 .at = AT(gateway), .parts = PART(CLUSTER_NODES)},
 	/* In tenths of a second, as drbdsetup(8) takes it. */
-	{"drbd-timeout",
-	 "500ms to 1m: a data node that acknowledges no write for so long is lost for the other "
-	 "one; default as lease",
-	 0, KIND_TIME, .at = AT(timers.drbd_timeout), .least = 500, .most = 60000, .step = 100,
+	{"drbd-timeout", "same as `lease`",
+	 "time a data node has to acknowledge a replicated write, 500ms to 60s", 0, KIND_TIME,
+	 .at = AT(timers.drbd_timeout), .least = 500, .most = 60000, .step = 100,
 	 .parts = PART(CLUSTER_TIMES)},
 	/* The kernel's own limits: fs/nfsd/nfsctl.c. */
-	{"nfs-lease",
-	 "10s to 1h, default 35s: an NFS client that is silent for so long loses its locks", 0,
+	{"nfs-lease", "`35s`", "time after which a silent NFS client loses its locks, 10s to 1h", 0,
 	 KIND_TIME, .at = AT(timers.nfs_lease), .least = 10000, .most = 3600000, .step = 1000,
 	 .parts = PART(CLUSTER_TIMES)},
-	{"nfs-grace",
-	 "10s to 1h, default 15s: clients may claim their locks back for so long after an NFS "
-	 "server's start",
-	 0, KIND_TIME, .at = AT(timers.nfs_grace), .least = 10000, .most = 3600000, .step = 1000,
+	{"nfs-grace", "`15s`",
+	 "time for NFS clients to reclaim their locks after a file server starts, 10s to 1h", 0,
+	 KIND_TIME, .at = AT(timers.nfs_grace), .least = 10000, .most = 3600000, .step = 1000,
 	 .parts = PART(CLUSTER_TIMES)},
-	{"nameserver", "up to three IPv4 addresses that all nodes ask for names; default none",
-	 .at = AT(nameservers), .each = is_nameserver, .most = NAMESERVERS_MAX},
-	{"database", "the service address of the sites' database server; default none",
-	 .set = set_database, .parts = PART(CLUSTER_ADDRESSES)},
-	{"timeserver", "NTP servers that all nodes ask; default none", .at = AT(timeservers),
-	 .each = is_timeserver},
-	{"trusted-proxy",
-	 "proxies before the web address, whose X-Forwarded-For is believed; default none",
-	 .at = AT(proxies), .each = value_network},
-	{"mail-relay",
-	 "the SMTP server for the sites' mail, and the user there: smtp.example.org:587 USER; "
-	 "default none",
-	 .set = set_mail_relay},
-	{"acme",
-	 "the directory of the ACME server that issues the sites' certificates, https://…; default "
-	 "none",
-	 .set = set_acme},
-	{"acme-contact", "the e-mail address to which the ACME server sends notices", 0, KIND_MAIL,
-	 .at = AT(acme_contact)},
-	{"acme-root",
-	 "the CA certificate by which the ACME server itself is known, if no public one will do",
-	 .set = set_acme_root},
 	{0},
 };
 
-const struct key node_keys[] = {
-	{"role", "data, php, web, host or one of your own: the profile of that name", REQUIRED,
-	 KIND_NAME, .at = AT_NODE(role)},
-	{"address", "its IPv4 address, with the length of its prefix", REQUIRED, KIND_NETWORK,
-	 .at = AT_NODE(address)},
-	{"key", "its public key, by supervisor keygen; two while it is changed; none", REQUIRED,
-	 .set = set_node_key},
-	{"disk", "of a data node: the replicated disk, /dev/PATH or serial:NAME", 0, KIND_DISK,
-	 .at = AT_NODE(disk)},
-	{"cache", "of a php node: the disk for the NFS client's cache, /dev/PATH or serial:NAME", 0,
+const struct key own_node_keys[] = {
+	{"role", "required",
+	 "`data`, `php`, `web`, `host` or a role of your own; selects the profile of that name",
+	 REQUIRED, KIND_NAME, .at = AT_NODE(role)},
+	{"address", "required", "IPv4 address of the node, with its prefix length", REQUIRED,
+	 KIND_NETWORK, .at = AT_NODE(address)},
+	{"key", "required",
+	 "public key from `supervisor keygen`; two keys during a key change; `none` locks the node "
+	 "out",
+	 REQUIRED, .set = set_node_key},
+	{"disk", "none",
+	 "replicated disk, as `serial:NAME` or `/dev/PATH`; required on data nodes, refused on "
+	 "others",
+	 0, KIND_DISK, .at = AT_NODE(disk)},
+	{"cache", "none",
+	 "disk for the NFS client cache of a php node, as `serial:NAME` or `/dev/PATH`", 0,
 	 KIND_DISK, .at = AT_NODE(cache)},
-	{"tags", "words NAME=VALUE, which supervisor members shows", .set = set_node_tags},
+	{"tags", "none",
+	 "NAME=VALUE labels that `supervisor members` shows, at most 117 bytes in total",
+	 .set = set_node_tags},
 	{0},
 };
 
-const struct key address_keys[] = {
-	{"role", "the role of the nodes that may hold the address", REQUIRED, KIND_NAME,
+const struct key own_address_keys[] = {
+	{"role", "required", "role of the nodes that may hold the address", REQUIRED, KIND_NAME,
 	 .at = AT_ADDRESS(role)},
-	{"address", "the IPv4 address that moves, with the length of its prefix", REQUIRED,
-	 KIND_NETWORK, .at = AT_ADDRESS(address)},
-	{"prefer", "the node that holds the address if it can", REQUIRED,
+	{"address", "required", "IPv4 address that moves between the nodes, with its prefix length",
+	 REQUIRED, KIND_NETWORK, .at = AT_ADDRESS(address)},
+	{"prefer", "required", "node that holds the address if it can", REQUIRED,
 	 .set = set_address_prefer},
-	{"address6", "an IPv6 address that moves along; not for role data", 0, KIND_NETWORK6,
-	 .at = AT_ADDRESS(address6)},
-	{"failback",
-	 "the address goes back to the preferred node once that has been well for so long; default "
-	 "no",
+	{"address6", "none",
+	 "IPv6 address that moves with the IPv4 address, with its prefix length; not for role "
+	 "`data`",
+	 0, KIND_NETWORK6, .at = AT_ADDRESS(address6)},
+	{"failback", "`no`",
+	 "time the preferred node must be healthy before the address moves back: three leases to "
+	 "1h, or `no`",
 	 0, KIND_TIME, .at = AT_ADDRESS(failback_ms), .least = 1000, .most = 3600000, .none = "no"},
-	{"hold",
-	 "500ms to 10m, default 3s: the holder has so long to bring back what serves the address, "
-	 "before another node takes over",
+	{"hold", "`3s`",
+	 "time a failed service of the address has to recover before another node takes over, "
+	 "500ms to 10m",
 	 0, KIND_TIME, .at = AT_ADDRESS(hold_ms), .least = 500, .most = 600000},
 	{0},
 };
@@ -306,7 +199,7 @@ static void set_defaults(struct parser *parser)
 /* Of a key at the top of the file; 0: it is not there. */
 static int top_line(const struct parser *parser, const char *key)
 {
-	return key_line(top_keys, parser->key_line[SECTION_TOP], key);
+	return key_line(section_keys(SECTION_TOP), parser->key_line[SECTION_TOP], key);
 }
 
 /* `flag`: where struct cluster_node says that a node is one of those. */
@@ -388,14 +281,6 @@ struct cluster_address *cluster_data_address(struct parser *parser, const struct
 	else
 		return entry;
 	return NULL;
-}
-
-static void resolve_database(struct parser *parser)
-{
-	struct cluster_address *entry = cluster_data_address(parser, &parser->database, "database");
-
-	if (entry)
-		entry->database = true;
 }
 
 /* Every IPv4 address belongs to one node or service address. */
@@ -552,16 +437,19 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 			      struct config_report *report)
 {
 	size_t before = report->seen;
-	struct cluster *cluster = arena_alloc(arena, sizeof(*cluster));
+	struct cluster_file *whole = arena_alloc(arena, sizeof(*whole));
 	struct parser *parser = arena_alloc(arena, sizeof(*parser));
-	if (!cluster || !parser) {
+	if (!whole || !parser) {
 		config_report_add(report, file, 0, "out of memory");
 		return NULL;
 	}
+	struct cluster *cluster = &whole->cluster;
+	cluster->share = whole->share;
+	cluster->certificates = &whole->certificates;
+	cluster->ssh = &whole->ssh;
+	cluster->settings = &whole->settings;
+	feature_set_defaults(KEYS_TOP, cluster->settings);
 	cluster->gossip_port = GOSSIP_PORT_DEFAULT;
-	cluster->ssh_port = SSH_PORT_DEFAULT;
-	cluster->balance = "least-connection";
-	cluster->acme = "";
 	cluster->timers = (struct cluster_timers){
 		.lease = LEASE_MS, .nfs_lease = NFS_LEASE_MS, .nfs_grace = NFS_GRACE_MS};
 	*parser = (struct parser){.arena = arena,
@@ -588,7 +476,6 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 	resolve_voters(parser);
 	resolve_operators(parser);
 	resolve_addresses(parser);
-	resolve_database(parser);
 	shares_resolve(parser);
 	check_addresses(parser);
 	check_addresses6(parser);
@@ -596,97 +483,4 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 	check_gateway(parser);
 	check_timers(parser);
 	return report->seen == before ? cluster : NULL;
-}
-
-/* ---- node.conf */
-
-#undef AT
-#define AT(member) offsetof(struct node_identity, member)
-
-const struct key identity_keys[] = {
-	{"name", "which [node NAME] of cluster.conf this machine is", REQUIRED, KIND_NAME,
-	 .at = AT(name)},
-	{"secret-key", "what supervisor keygen made; its public half is the node's `key`", REQUIRED,
-	 KIND_KEY, .at = AT(secret_key)},
-	{"database-key",
-	 "of data and php nodes, the same on all: the databases' passwords are made of it", 0,
-	 KIND_KEY, .at = AT(database_key)},
-	{"mail-password", "of data nodes: that of the user in `mail-relay`", .kind = KIND_OWN},
-	{"acme-eab",
-	 "of data nodes: KEYID:KEY, if the `acme` server wants an external account binding",
-	 .kind = KIND_OWN},
-	{0},
-};
-
-/* All of the line, blanks included; in quotes as elsewhere, where it has a # after a blank. */
-static bool set_password(const struct place *place, const char *value,
-			 char out[MAIL_PASSWORD_BYTES])
-{
-	const size_t length = strlen(value);
-	const bool quoted = length > 2 && strchr("\"'", *value) && value[length - 1] == *value;
-	size_t used = 0;
-
-	if (length >= MAIL_PASSWORD_BYTES)
-		return place_wrong(place, "found more than %d bytes", MAIL_PASSWORD_BYTES - 1);
-	for (size_t i = quoted; i < length - quoted; i++) {
-		if (quoted && *value == '"' && value[i] == '\\' && i + 2 < length)
-			i++;
-		out[used++] = value[i];
-	}
-	out[used] = '\0';
-	return true;
-}
-
-/* The value is a secret: no message repeats it. */
-static bool set_acme_eab(const struct place *place, const char *value, char out[ACME_EAB_BYTES])
-{
-	const size_t id = strcspn(value, ": \t\"'");
-	const char *key = value[id] == ':' ? value + id + 1 : "";
-	const size_t length = strspn(key, ALPHANUMERIC "-_");
-
-	if (id == 0 || length == 0 || key[length + strspn(key + length, "=")] ||
-	    id + 1 + length >= ACME_EAB_BYTES)
-		return place_wrong(
-			place,
-			"found something else, expected KEYID:KEY with the key in base64url");
-	memcpy(out, value, id + 1 + length); /* without padding, which uacme refuses */
-	return true;
-}
-
-bool node_identity_parse(struct node_identity *identity, const char *file, const char *text,
-			 size_t size, struct config_report *report)
-{
-	size_t before = report->seen;
-	int key_lines[TABLE_KEYS_MAX] = {0};
-	struct arena arena = {0};
-	struct lines lines;
-	struct line line;
-
-	memset(identity, 0, sizeof(*identity));
-	bool good = lines_init(&lines, &arena, report, file, text, size);
-	while (good && lines_next(&lines, &line)) {
-		const struct place place = {report, file, line.number, line.key};
-		const struct key *key = key_find(
-			identity_keys, &line, &place,
-			", expected name, secret-key, database-key, mail-password or acme-eab",
-			key_lines);
-		if (key && strcmp(key->name, "acme-eab") == 0)
-			set_acme_eab(&place, line.value, identity->acme_eab);
-		else if (key && key->kind == KIND_OWN)
-			set_password(&place, line.value, identity->mail_password);
-		else if (key)
-			key_set(key, &place, line.value, (char *)identity + key->at);
-		sodium_memzero((char *)(uintptr_t)line.value, strlen(line.value));
-	}
-	for (const struct key *key = identity_keys; good && key->name; key++)
-		if (key->flags & REQUIRED && key_lines[key - identity_keys] == 0)
-			config_report_add(report, file, 0, "found no key \"%s\", expected one",
-					  key->name);
-	/* A copy without carriage returns has the secret in it, too. */
-	if (good && (lines.text < text || lines.text > text + size))
-		sodium_memzero((char *)(uintptr_t)lines.text, lines.size);
-	arena_free(&arena);
-	if (report->seen != before)
-		sodium_memzero(identity, sizeof(*identity));
-	return report->seen == before;
 }

@@ -11,21 +11,20 @@
 
 static const struct {
 	const char *name; /* in messages */
-	const struct key *keys;
-	uint8_t parts; /* what its keys belong to, unless they say something else */
+	uint8_t parts;	  /* what its keys belong to, unless they say something else */
 	/* Its entries in struct cluster, each of which begins with its name. */
 	size_t first, bytes, count, most;
 } sections[SECTIONS] = {
-	[SECTION_TOP] = {"the top", top_keys, PART(CLUSTER_SETTINGS)},
-	[SECTION_NODE] = {"node", node_keys, PART(CLUSTER_NODES), offsetof(struct cluster, node),
+	[SECTION_TOP] = {"the top", PART(CLUSTER_SETTINGS)},
+	[SECTION_NODE] = {"node", PART(CLUSTER_NODES), offsetof(struct cluster, node),
 			  sizeof(struct cluster_node), offsetof(struct cluster, node_count),
 			  CLUSTER_NODES_MAX},
-	[SECTION_ADDRESS] = {"address", address_keys, PART(CLUSTER_ADDRESSES),
-			     offsetof(struct cluster, address), sizeof(struct cluster_address),
+	[SECTION_ADDRESS] = {"address", PART(CLUSTER_ADDRESSES), offsetof(struct cluster, address),
+			     sizeof(struct cluster_address),
 			     offsetof(struct cluster, address_count), CLUSTER_ADDRESSES_MAX},
-	[SECTION_SHARE] = {"share", share_keys, PART(CLUSTER_SHARES),
-			   offsetof(struct cluster, share), sizeof(struct cluster_share),
-			   offsetof(struct cluster, share_count), CLUSTER_SHARES_MAX},
+	[SECTION_SHARE] = {"site", PART(CLUSTER_SHARES), offsetof(struct cluster_file, share),
+			   sizeof(struct cluster_share), offsetof(struct cluster, share_count),
+			   CLUSTER_SHARES_MAX},
 };
 
 /* How many entries of the present section's kind there are, this one included. */
@@ -147,7 +146,7 @@ bool cluster_section_begin(struct parser *parser, const struct line *line)
 	cluster_keys_end(parser);
 	for (size_t i = SECTION_NODE; i < SECTIONS; i++) {
 		if (strcmp(sections[i].name, line->key) != 0 &&
-		    (i != SECTION_SHARE || strcmp(line->key, "site") != 0))
+		    (i != SECTION_SHARE || strcmp(line->key, "share") != 0)) /* its old name */
 			continue;
 		parser->section = (enum section_kind)i;
 		if (!add_entry(parser, &place, line->value))
@@ -159,7 +158,7 @@ bool cluster_section_begin(struct parser *parser, const struct line *line)
 		return true;
 	}
 	place.key = "section";
-	return place_expected(&place, line->key, "node, address or share");
+	return place_expected(&place, line->key, "node, address or site");
 }
 
 bool cluster_add_word(struct parser *parser, const struct place *place, struct words *words,
@@ -177,7 +176,7 @@ void cluster_key_set(struct parser *parser, const struct line *line)
 	char where[24];
 
 	snprintf(where, sizeof(where), " in %s", sections[parser->section].name);
-	const struct key *key = key_find(sections[parser->section].keys, line, &place, where,
+	const struct key *key = key_find(section_keys(parser->section), line, &place, where,
 					 parser->key_line[parser->section]);
 	if (key && set_value(parser, key, &place, line))
 		note(parser, key->parts ? key->parts : sections[parser->section].parts, key->name,
@@ -186,7 +185,7 @@ void cluster_key_set(struct parser *parser, const struct line *line)
 
 void cluster_keys_end(struct parser *parser)
 {
-	const struct key *keys = sections[parser->section].keys;
+	const struct key *keys = section_keys(parser->section);
 
 	for (size_t i = 0; parser->section_line > 0 && keys[i].name; i++)
 		if (keys[i].flags & REQUIRED && parser->key_line[parser->section][i] == 0)

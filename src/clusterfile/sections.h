@@ -1,14 +1,21 @@
 /*
- * How cluster.conf is read: cluster.c has the keys of its top, of [node NAME] and of [address
- * NAME], share.c those of [share NAME].
+ * The state of the parser of cluster.conf, for the functions that read a key's value. parse.c and
+ * site_keys.c have the general keys, the features have the others.
  */
 #ifndef SUPERVISOR_CLUSTERFILE_SECTIONS_H
 #define SUPERVISOR_CLUSTERFILE_SECTIONS_H
 
-#include "src/config/cluster.h"
-#include "src/syntax/keys.h"
+#include "src/clusterfile/key_tables.h"
+#include "src/site/site.h"
 
-enum section_kind { SECTION_TOP, SECTION_NODE, SECTION_ADDRESS, SECTION_SHARE, SECTIONS };
+/* A cluster with everything that its pointers lead to. */
+struct cluster_file {
+	struct cluster cluster; /* first: `at` of a key counts from here */
+	struct key_values settings;
+	struct cluster_share share[CLUSTER_SHARES_MAX], certificates, ssh;
+};
+
+extern const struct key own_top_keys[], own_node_keys[], own_address_keys[], own_site_keys[];
 
 /* A value that names something which may come later in the file: looked up at its end. */
 struct reference {
@@ -29,12 +36,15 @@ struct parser {
 	int entry_line[SECTIONS][CLUSTER_NODES_MAX]; /* where each node, address, share begins */
 	int key_line[SECTIONS][TABLE_KEYS_MAX]; /* of the keys of the latest section of each kind */
 	struct reference prefer[CLUSTER_ADDRESSES_MAX], share_address[CLUSTER_SHARES_MAX];
-	struct reference database;
 };
 
 #define PART(part) (uint8_t)(1u << (part))
 
-#define BALANCE_WORDS "least-connection sticky"
+/* The site of the present section. */
+static inline struct cluster_share *parser_site(const struct parser *parser)
+{
+	return &parser->cluster->share[parser->cluster->share_count - 1];
+}
 
 /* Takes a line of the present section. What is wrong is reported. */
 void cluster_key_set(struct parser *parser, const struct line *line);

@@ -1,4 +1,4 @@
-/* [share NAME] of cluster.conf. */
+/* The keys of [site NAME] that belong to no feature. */
 #ifndef SUPERVISOR_CLUSTERFILE_SITE_KEYS_H
 #define SUPERVISOR_CLUSTERFILE_SITE_KEYS_H
 
@@ -6,9 +6,7 @@
 
 /* What a new share has that says nothing: `name` was checked, the rest is zero. */
 void share_defaults(struct cluster_share *share);
-/* What to use instead of the key `header` for one of that name; NULL: nothing. */
-const char *share_header_instead(const char *name, size_t length);
-/* At the end of the file: finds what the shares name, reports what they may not have in common. */
+/* At the end of the file: resolves the sites' references, and calls each feature's `resolve`. */
 void shares_resolve(struct parser *parser);
 
 #endif

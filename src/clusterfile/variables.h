@@ -1,26 +1,61 @@
-/* What each %{variable} stands for. expand.c puts the values into words and templates. */
+/*
+ * What each %{variable} stands for: the general ones in variables.c, the others in the features'
+ * tables. src/syntax/expand.c puts the values into words and templates.
+ */
 #ifndef SUPERVISOR_CLUSTERFILE_VARIABLES_H
 #define SUPERVISOR_CLUSTERFILE_VARIABLES_H
 
+#include "src/site/site.h"
 #include "src/syntax/expand.h"
 
-#define VARIABLE_BYTES 96 /* between the braces */
-
-/* What a variable stands for: one value, or a list. */
-struct value {
-	struct words words;
-	bool list;
-	char name[VARIABLE_BYTES];	   /* of the variable */
-	const struct cluster_share *share; /* of share.…: the one that is the instance */
-};
-
-struct expander {
-	struct arena *arena; /* all that is made on the way */
+/* One use of a variable. */
+struct expansion {
+	struct arena *arena;
 	const struct place *place;
-	const struct expand_scope *scope;
+	const char *name;
+	const char *node; /* this node's name; NULL: unknown */
+	const struct cluster *cluster;
+	const struct cluster_node *self;
+	const struct cluster_share *site; /* OF_SITE: the instance */
+	const struct key_values *secrets; /* of node.conf; NULL where files are only checked */
+	bool *suited;			  /* as in struct expand_scope */
+	struct words *words;		  /* the result */
 };
 
-/* Fills `value` for the variable value->name. False: reported. */
-bool expand_table_read(const struct expander *e, struct value *value);
+enum variable_owner { OF_ANYBODY, OF_CLUSTER, OF_NODE, OF_SITE };
+
+enum variable_form {
+	FORM_VALUE,   /* what `read` adds */
+	FORM_NAME,    /* char[] */
+	FORM_TEXT,    /* const char *; if it is NULL, `text` says what is missing */
+	FORM_PORT,    /* uint16_t */
+	FORM_NUMBER,  /* uint32_t */
+	FORM_BYTES,   /* uint64_t */
+	FORM_ADDRESS, /* struct ipv4_prefix */
+	/* Lists. One with at most one element makes a word or a template's line optional. */
+	FORM_LIST,  /* what `read` adds */
+	FORM_WORDS, /* struct words */
+	FORM_MAYBE, /* bool: `text`, or nothing */
+};
+
+struct variable {
+	const char *name; /* "nodes.": that and anything behind it */
+	enum variable_owner owner;
+	enum variable_form form;
+	size_t at; /* in the feature's struct for that owner; in variables.c, in the owner itself */
+	const char *text;
+	bool (*read)(struct expansion *e);
+};
+
+/* These add the value, or an element of the list. False when reported. */
+bool variable_add(struct expansion *e, const char *text); /* NULL: out of memory */
+bool variable_add_number(struct expansion *e, uint64_t number);
+/* NAME=VALUE for an environment; nothing if the value is empty. */
+bool variable_add_assignment(struct expansion *e, const char *name, const char *value);
+/* The names of the sites that match. */
+bool variable_add_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site));
+
+/* For struct expand_scope, with a struct node_context (src/compile/load.h). */
+bool variable_read(const struct expander *expander, struct value *value);
 
 #endif

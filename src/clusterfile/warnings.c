@@ -1,13 +1,12 @@
 /* What the readers of the files let pass, and what fails or surprises only on the running machines.
  */
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "src/compile/check.h"
-#include "src/compile/load.h"
+#include "src/clusterfile/warnings.h"
+
+#include "src/site/site.h"
 
 /* mkfs.ocfs2 writes the cluster's name into a field of so many bytes. */
 #define OCFS2_CLUSTER_NAME_MAX 16
@@ -74,17 +73,6 @@ static void doubt_addresses(struct doubts *doubts)
 			      &cluster->address[i].address);
 }
 
-/* closed = "/a /b" is one path, and guards neither. */
-static void doubt_guards(struct doubts *doubts, const char *what, const struct words *patterns)
-{
-	for (size_t i = 0; i < patterns->count; i++)
-		if (strstr(patterns->word[i], " /") || strstr(patterns->word[i], " *"))
-			config_report_add(
-				doubts->warnings, what, 0,
-				"\"%s\" is one path. Leave out the quotes if it is a list",
-				patterns->word[i]);
-}
-
 static void doubt_shares(struct doubts *doubts)
 {
 	const struct cluster *cluster = doubts->cluster;
@@ -92,16 +80,14 @@ static void doubt_shares(struct doubts *doubts)
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
-		snprintf(what, sizeof(what), "share %s: nfs = nearest", share->name);
+		snprintf(what, sizeof(what), "site %s: nfs = nearest", share->name);
 		if (share->nearest)
 			config_report_add(
 				doubts->warnings, what, 0,
 				"nodes reach it through different servers. flock and fcntl "
 				"then exclude each other only among nodes of the same server, "
 				"not across all PHP nodes");
-		snprintf(what, sizeof(what), "share %s", share->name);
-		doubt_guards(doubts, what, &share->closed);
-		doubt_guards(doubts, what, &share->no_php);
+		snprintf(what, sizeof(what), "site %s", share->name);
 		if (share->name[strlen(share->name) - 1] == '.')
 			config_report_add(doubts->warnings, what, 0,
 					  "the final dot is part of its directory and its SSH "
@@ -109,7 +95,7 @@ static void doubt_shares(struct doubts *doubts)
 		size_t j = 0;
 		while (j < i && cluster->share[j].user != share->user)
 			j++;
-		snprintf(what, sizeof(what), "shares %s and %s have the same user",
+		snprintf(what, sizeof(what), "sites %s and %s have the same user",
 			 cluster->share[j].name, share->name);
 		if (j < i)
 			config_report_add(
@@ -117,18 +103,6 @@ static void doubt_shares(struct doubts *doubts)
 				"only the PHP nodes keep the pages of one from the files of "
 				"the other, the file server does not");
 	}
-}
-
-static void doubt_acme(struct doubts *doubts)
-{
-	const struct cluster *cluster = doubts->cluster;
-	const char *host = cluster->acme[0] ? cluster->acme + strlen("https://") : "127.0.0.1";
-
-	if (cluster->nameservers.count == 0 && host[0] != '[' &&
-	    host[strspn(host, "0123456789.:/")])
-		config_report_add(doubts->warnings, "acme", 0,
-				  "the data nodes ask for certificates there, and know no names "
-				  "without a nameserver");
 }
 
 void check_cluster(const struct cluster *cluster, const char *directory,
@@ -139,74 +113,8 @@ void check_cluster(const struct cluster *cluster, const char *directory,
 	doubt_limits(&doubts);
 	doubt_addresses(&doubts);
 	doubt_shares(&doubts);
-	doubt_acme(&doubts);
+	for (const struct feature *const *feature = features; *feature; feature++)
+		if ((*feature)->warn)
+			(*feature)->warn(cluster, warnings);
 	arena_free(&doubts.arena);
-}
-
-static bool ends_with(const char *text, const char *suffix)
-{
-	size_t length = strlen(text), wanted = strlen(suffix);
-	return length > wanted && strcmp(text + length - wanted, suffix) == 0;
-}
-
-/* Where a file of that name is looked for; NULL: it is nobody's business. */
-static const char *home(const char *name)
-{
-	return ends_with(name, ".service")   ? "services/ or services/ANY/"
-	       : ends_with(name, ".profile") ? "profiles/"
-	       : strcmp(name, "cluster.conf") == 0 || strcmp(name, "node.conf") == 0
-		       ? "the directory itself"
-		       : NULL;
-}
-
-static bool at_home(const char *name, const char *folder, int depth)
-{
-	if (ends_with(name, ".service"))
-		return strncmp(folder, "services", 8) == 0 && depth <= 2;
-	if (ends_with(name, ".profile"))
-		return strcmp(folder, "profiles") == 0 && depth == 1;
-	return depth == 0;
-}
-
-/* `folder`: below the directory, "" at first. Returns how many files have a place here. */
-static size_t look_into(struct arena *arena, struct config_report *report, const char *directory,
-			const char *folder, int depth)
-{
-	const char *path = arena_printf(arena, "%s%s%s", directory, *folder ? "/" : "", folder);
-	struct dirent **entry;
-	int count = path && depth <= 4 ? scandir(path, &entry, NULL, alphasort) : 0;
-	size_t known = 0;
-
-	for (int i = 0; i < count; i++) {
-		const char *name = entry[i]->d_name, *where = home(name);
-		if (name[0] == '.')
-			;
-		else if (where && at_home(name, folder, depth))
-			known++;
-		else if (where)
-			config_report_add(report, path, 0,
-					  "found %s, where nobody looks for it, expected it in %s",
-					  name, where);
-		else if (entry[i]->d_type == DT_DIR)
-			known += look_into(
-				arena, report, directory,
-				arena_printf(arena, "%s%s%s", folder, *folder ? "/" : "", name),
-				depth + 1);
-		free(entry[i]);
-	}
-	if (count > 0)
-		free(entry);
-	return known;
-}
-
-void check_places(const char *directory, bool given, struct config_report *report)
-{
-	struct arena arena = {0};
-	size_t before = report->seen;
-
-	if (look_into(&arena, report, directory, "", 0) == 0 && given && report->seen == before)
-		config_report_add(report, directory, 0,
-				  "found no cluster.conf, no services/*.service and no "
-				  "profiles/*.profile, expected one of them");
-	arena_free(&arena);
 }

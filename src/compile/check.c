@@ -157,10 +157,10 @@ static void check_all(struct check *check)
 	if (cluster) {
 		check->summary->nodes = cluster->node_count;
 		check->summary->shares = cluster->share_count;
-		check_cluster(cluster, loader->directory, check->report, check->warnings);
-		loader->scope.cluster = cluster;
-		loader->scope.self = check->base->self ? check->base->self : &cluster->node[0];
-		loader->scope.node = loader->scope.self->name;
+		source->reader->check(cluster, loader->directory, check->report, check->warnings);
+		loader->node.cluster = cluster;
+		loader->node.self = check->base->self ? check->base->self : &cluster->node[0];
+		loader->node.name = loader->node.self->name;
 	}
 	if (!source_files_find(loader, "services", ".service", &loader->services) ||
 	    !source_files_find(loader, "profiles", ".profile", &profiles))
@@ -207,6 +207,7 @@ void config_check(const struct config_source *source, struct config_report *repo
 					       .source = source,
 					       .directory = source->directory ? source->directory
 									      : DIRECTORY_DEFAULT};
+		loader_use_variables(&check.loader);
 		check_all(&check);
 	}
 	arena_free(&check.arena);

@@ -2,7 +2,7 @@
 #ifndef SUPERVISOR_COMPILE_CHECK_H
 #define SUPERVISOR_COMPILE_CHECK_H
 
-#include "src/config/config.h"
+#include "src/compile/compile.h"
 
 struct check_summary {
 	size_t profiles, services; /* loaded at least once; different names */
@@ -18,9 +18,6 @@ struct check_summary {
 void config_check(const struct config_source *source, struct config_report *report,
 		  struct config_report *warnings, struct check_summary *summary);
 
-/* Parts of it, doubts.c: what the reader of cluster.conf, which lies in `directory`, lets pass. */
-void check_cluster(const struct cluster *cluster, const char *directory,
-		   struct config_report *report, struct config_report *warnings);
 /* Files where nobody looks for them; a directory that somebody has named, and that has none. */
 void check_places(const char *directory, bool given, struct config_report *report);
 

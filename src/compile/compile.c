@@ -1,15 +1,12 @@
 /* Joins everything: cluster, profile, the services it names and all that they need, in an order
  * that can be started. */
-#include "src/config/config.h"
+#include "src/compile/compile.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/base/x25519.h"
-#include "src/syntax/file.h"
 #include "src/compile/load.h"
 
 /* The drafts of the services loaded so far. */
@@ -421,6 +418,8 @@ static bool finish(struct config *config, struct assembly *assembly)
 	for (size_t i = 0; i < assembly->count; i++) {
 		struct service_def *def = &config->service[i];
 		*def = assembly->draft[order[i]]->def;
+		def->of_site = config->cluster && def->instance &&
+			       loader->source->reader->is_site(config->cluster, def->instance);
 		renumber(def->requires, def->requires_count, place_of);
 		renumber(def->wants, def->wants_count, place_of);
 		renumber(def->after, def->after_count, place_of);
@@ -429,122 +428,6 @@ static bool finish(struct config *config, struct assembly *assembly)
 			def->pool = place_of[def->pool];
 	}
 	return conflicts_possible(assembly, config, order);
-}
-
-static bool load_cluster(struct config *config, struct loader *loader)
-{
-	struct file_text file;
-	const char *name = loader->source->cluster_file;
-	const char *path = arena_printf(&config->arena, "%s/%s", loader->directory,
-					name ? name : "cluster.conf");
-	int error = path ? file_read(loader->scratch, path, &file) : ENOMEM;
-	if (!name && (error == ENOENT || error == ENOTDIR))
-		return true;
-	if (error)
-		return source_unreadable(loader, path ? path : "cluster.conf", error);
-	source_note(loader, path, file.text, file.size);
-	config->cluster = cluster_parse(&config->arena, path, file.text, file.size, loader->report);
-	if (!config->cluster)
-		return false;
-	memcpy(config->cluster_part, config->cluster->part, sizeof(config->cluster_part));
-	crypto_generichash(config->cluster_digest, DIGEST_BYTES,
-			   (const uint8_t *)config->cluster_part, sizeof(config->cluster_part),
-			   NULL, 0);
-	config->cluster_text = arena_strndup(&config->arena, file.text, file.size);
-	config->cluster_size = file.size;
-	return config->cluster_text;
-}
-
-/* The node's name and key. A program that may not read the key goes without, if it was told the
- * name. */
-static bool load_identity(struct config *config, struct loader *loader,
-			  const struct config_source *source)
-{
-	struct file_text file;
-	const char *path = arena_printf(&config->arena, "%s/node.conf", loader->directory);
-	int error = path ? file_read(loader->scratch, path, &file) : ENOMEM;
-	if (error == ENOENT || error == ENOTDIR || (error == EACCES && source->node))
-		return true;
-	if (error)
-		return source_unreadable(loader, path ? path : "node.conf", error);
-	bool good =
-		node_identity_parse(&config->identity, path, file.text, file.size, loader->report);
-	source_note(loader, path, file.text, file.size);
-	sodium_memzero((char *)file.text, file.size);
-	if (good && (file.mode & 077)) {
-		config_report_add(loader->report, path, 0,
-				  "found mode %04o, expected 0600: it holds the node's secret key",
-				  (unsigned)(file.mode & 07777));
-		good = false;
-	}
-	config->has_identity = good;
-	return good;
-}
-
-/* Data nodes give the sites' databases their passwords, php nodes tell them to the pages. */
-static bool check_database_key(struct loader *loader, const struct config *config)
-{
-	const char *role = config->self ? config->self->role : "";
-
-	if (!config->has_identity || !cluster_database(config->cluster) ||
-	    (strcmp(role, "data") != 0 && strcmp(role, "php") != 0) ||
-	    !sodium_is_zero(config->identity.database_key, KEY_BYTES))
-		return true;
-	config_report_add(loader->report, loader->directory, 0,
-			  "node.conf: found no key \"database-key\", expected one, the same on all "
-			  "data and php nodes: cluster.conf names a \"database\"");
-	return false;
-}
-
-static bool check_mail_password(struct loader *loader, const struct config *config)
-{
-	if (!config->has_identity || !config->self || strcmp(config->self->role, "data") != 0 ||
-	    !config->cluster->mail_relay.user || config->identity.mail_password[0])
-		return true;
-	config_report_add(loader->report, loader->directory, 0,
-			  "node.conf: found no key \"mail-password\", expected that of the user in "
-			  "\"mail-relay\", on all data nodes");
-	return false;
-}
-
-/* Who this node is, and whether its key is the one that the others know. */
-static bool find_self(struct config *config, struct loader *loader,
-		      const struct config_source *source)
-{
-	const char *name = source->node		  ? source->node
-			   : config->has_identity ? config->identity.name
-						  : NULL;
-	uint8_t key[KEY_BYTES];
-	if (!name)
-		return true;
-	config->node = arena_strndup(&config->arena, name, strlen(name));
-	loader->scope.node = config->node;
-	if (!config->cluster)
-		return loader->scope.node;
-
-	config->self = cluster_find_node(config->cluster, name);
-	loader->scope.self = config->self;
-	if (!config->self) {
-		config_report_add(loader->report, loader->directory, 0,
-				  "cluster.conf has no [node %s], which this node is by %s", name,
-				  source->node ? "--node" : "node.conf");
-		return false;
-	}
-	/* --node names another one than node.conf: then the key there is not this node's. */
-	if (config->has_identity && strcmp(config->identity.name, name) != 0) {
-		sodium_memzero(&config->identity, sizeof(config->identity));
-		config->has_identity = false;
-	}
-	if (config->has_identity && (x25519_public(key, config->identity.secret_key) != 0 ||
-				     !cluster_has_key(config->self, key))) {
-		config_report_add(loader->report, loader->directory, 0,
-				  "node.conf's secret-key does not belong to the key of [node %s] "
-				  "in cluster.conf",
-				  name);
-		return false;
-	}
-	loader->scope.identity = config->has_identity ? &config->identity : NULL;
-	return check_database_key(loader, config) && check_mail_password(loader, config);
 }
 
 static bool find_profile(struct loader *loader, const struct config_source *source, bool boot_only,
@@ -648,14 +531,14 @@ static struct config *load(const struct config_source *source, struct config_rep
 			config->watchdog = profile.watchdog;
 		}
 	} else {
-		good = load_cluster(config, &loader);
-		good &= load_identity(config, &loader, source);
-		loader.scope.cluster = config->cluster;
-		good = good && find_self(config, &loader, source);
+		loader_use_variables(&loader);
+		good = source->reader->load(config, &loader);
 		if (good && source->profile)
 			good = load_services(config, &loader, source);
 	}
 	crypto_generichash_final(&texts, config->sources, DIGEST_BYTES);
+	if (loader.node.secrets)
+		arena_wipe(&scratch);
 	arena_free(&scratch);
 	if (!good || (report->seen != before && !source->leave_out)) {
 		config_free(config);
@@ -672,30 +555,4 @@ struct config *config_load(const struct config_source *source, struct config_rep
 struct config *config_load_boot(const struct config_source *source, struct config_report *report)
 {
 	return load(source, report, true);
-}
-
-struct config *config_empty(const char *profile)
-{
-	struct config *config = calloc(1, sizeof(*config));
-	if (config)
-		config->profile = profile;
-	return config;
-}
-
-void config_free(struct config *config)
-{
-	if (!config)
-		return;
-	sodium_memzero(&config->identity, sizeof(config->identity));
-	arena_free(&config->arena);
-	free(config);
-}
-
-int config_find(const struct config *config, const char *name)
-{
-	for (size_t i = 0; i < config->service_count; i++) {
-		if (strcmp(config->service[i].name, name) == 0)
-			return (int)i;
-	}
-	return -1;
 }

@@ -1,12 +1,13 @@
 /* Inside src/compile: from the files to drafts (one service each, its dependencies still names).
- * config.c joins them. */
+ * compile.c joins them. */
 #ifndef SUPERVISOR_COMPILE_LOAD_H
 #define SUPERVISOR_COMPILE_LOAD_H
 
 #include <sodium.h>
 
-#include "src/config/config.h"
+#include "src/compile/compile.h"
 #include "src/syntax/expand.h"
+#include "src/syntax/keys.h"
 #include "src/syntax/values.h"
 
 #define DIRECTORY_DEFAULT "/etc/supervisor"
@@ -31,17 +32,46 @@ struct source_files {
 	size_t count;
 };
 
+struct key_values;
+
+/* The node for which services are compiled. Each member may be NULL. */
+struct node_context {
+	const char *name;
+	const struct cluster *cluster;
+	const struct cluster_node *self;
+	const struct key_values *secrets; /* of node.conf, for the reader's variables */
+};
+
 struct loader {
 	struct arena *arena;   /* what the configuration keeps */
 	struct arena *scratch; /* what only loading needs */
 	struct config_report *report;
 	const struct config_source *source;
-	const char *directory;	   /* the source's, or the default */
+	const char *directory; /* the source's, or the default */
+	struct node_context node;
 	struct expand_scope scope; /* instance: set for each service */
 	struct accounts accounts;
 	struct source_files services;
 	crypto_generichash_state *texts; /* every text read goes in; NULL: nobody asks */
 };
+
+/* The compiler knows neither the cluster file nor its variables. src/clusterfile does. */
+struct cluster_reader {
+	/* Reads cluster.conf and node.conf, if they exist, into `config` and loader->node. False when reported. */
+	bool (*load)(struct config *config, struct loader *loader);
+	bool (*variable)(const struct expander *e, struct value *value);
+	bool (*is_site)(const struct cluster *cluster, const char *name);
+	/* For `supervisor check`: what the parser accepts, but fails or surprises on a machine. */
+	void (*check)(const struct cluster *cluster, const char *directory,
+		      struct config_report *report, struct config_report *warnings);
+};
+
+/* From now on the loader's words and templates may have variables. */
+static inline void loader_use_variables(struct loader *loader)
+{
+	loader->scope.read = loader->source->reader->variable;
+	loader->scope.context = &loader->node;
+}
 
 struct dependency_names {
 	struct words words;
@@ -89,6 +119,8 @@ size_t service_pool_size(struct loader *loader, struct source_file *file);
 size_t service_size_wanted(const struct loader *loader, const char *name, size_t said);
 /* "NAME" or "NAME@INSTANCE", below SERVICE_NAME_BYTES. */
 bool service_name_good(const char *name);
+
+extern const struct key profile_keys[], service_keys[];
 
 struct profile {
 	const char *role; /* NULL: any */

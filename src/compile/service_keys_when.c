@@ -14,7 +14,7 @@ static bool needs_cluster(const struct place *place, const struct cluster *clust
 static bool read_lease(struct service_reader *reader, const struct place *place,
 		       const struct words *words, struct condition *condition)
 {
-	const struct cluster *cluster = reader->scope.cluster;
+	const struct cluster *cluster = reader->loader->node.cluster;
 
 	if (!needs_cluster(place, cluster))
 		return false;
@@ -32,7 +32,7 @@ static bool read_member(struct service_reader *reader, const struct place *place
 {
 	static const char *const signs[] = {
 		[LESS] = "<", [AT_MOST] = "<=", [EQUAL] = "=", [AT_LEAST] = ">=", [MORE] = ">"};
-	const struct cluster *cluster = reader->scope.cluster;
+	const struct cluster *cluster = reader->loader->node.cluster;
 	size_t at = 2;
 	int64_t number;
 
@@ -112,7 +112,7 @@ static bool read_condition(struct service_reader *reader, const struct place *pl
 		break;
 	case CONDITION_QUORUM:
 	case CONDITION_STORAGE:
-		good = needs_cluster(place, reader->scope.cluster);
+		good = needs_cluster(place, reader->loader->node.cluster);
 		break;
 	case CONDITION_UNDRAINED: /* without a cluster it always holds */
 		break;

@@ -2,15 +2,6 @@
 #include <string.h>
 
 #include "src/config/cluster.h"
-#include "src/syntax/host.h"
-
-#define PORT_FIRST 20000 /* below those that the kernel gives to outgoing connections */
-#define PORTS	   10000
-
-uint16_t cluster_share_port(const char *name)
-{
-	return (uint16_t)(PORT_FIRST + host_hash(name) % PORTS);
-}
 
 bool cluster_has_key(const struct cluster_node *entry, const uint8_t key[KEY_BYTES])
 {
@@ -44,42 +35,6 @@ const struct cluster_address *cluster_find_address(const struct cluster *cluster
 			return &cluster->address[i];
 	}
 	return NULL;
-}
-
-const struct cluster_share *cluster_find_share(const struct cluster *cluster, const char *name)
-{
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		if (strcmp(cluster->share[i].name, name) == 0)
-			return &cluster->share[i];
-	}
-	return NULL;
-}
-
-const struct cluster_address *cluster_share_address(const struct cluster *cluster,
-						    const struct cluster_share *share,
-						    const struct cluster_node *node)
-{
-	const struct cluster_address *choice[CLUSTER_ADDRESSES_MAX];
-	size_t count = 0, first = 0, turn = 0;
-
-	if (!node)
-		return share->address;
-	for (size_t i = 0; i < cluster->address_count; i++) {
-		if (!cluster_share_is_at(share, &cluster->address[i]))
-			continue;
-		if (&cluster->address[i] == share->address)
-			first = count;
-		choice[count++] = &cluster->address[i];
-	}
-	for (size_t i = 0; i < cluster->node_count && &cluster->node[i] != node; i++)
-		turn += strcmp(cluster->node[i].role, node->role) == 0;
-	return count > 0 ? choice[(first + turn) % count] : share->address;
-}
-
-bool cluster_share_is_at(const struct cluster_share *share, const struct cluster_address *address)
-{
-	return share->address == address ||
-	       (share->nearest && strcmp(address->role, "data") == 0 && !address->database);
 }
 
 const struct cluster_address *cluster_database(const struct cluster *cluster)

@@ -14,18 +14,14 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
+#include "src/syntax/types.h"
+
 /* "NAME", "NAME@INSTANCE", "NAME:3" (third of a pool), with the NUL. */
 #define LISTEN_FROM_MAX	      128 /* CLUSTER_NODES_MAX */
 #define SERVICE_NAME_BYTES    64
 #define ON_DEMAND_SOCKETS_MAX 8
 #define DIGEST_BYTES	      16
 #define SERVICE_GROUPS_MAX    64 /* of /etc/group; a file names fewer */
-
-/* NULL-terminated vector of strings, as execve(2) wants it. Empty: word may be NULL. */
-struct words {
-	char **word;
-	size_t count;
-};
 
 enum service_kind {
 	SERVICE_DAEMON,	 /* runs until stopped */
@@ -76,20 +72,6 @@ enum cluster_follow {
 struct command {
 	struct words argv; /* after expansion; count 0: none given */
 	bool builtin;	   /* run this same executable as "supervisor worker WORD…" */
-};
-
-struct listen_def {
-	const char *text; /* "tcp 0.0.0.0:80", after expansion; equal texts share one socket */
-	int socket_type;  /* SOCK_STREAM or SOCK_DGRAM */
-	struct sockaddr_storage address;
-	socklen_t address_length;
-};
-
-struct limit_def {
-	int resource; /* RLIMIT_… */
-	struct rlimit value;
-	const char *name; /* "nofile" */
-	bool optional;	  /* where it is refused: as near as it can be */
 };
 
 struct environment_file {
@@ -219,6 +201,7 @@ struct service_def {
 	uint32_t prefork_count;
 	int reload_signal;   /* 0: none */
 	const char *refused; /* NULL, or why it is never started: it is part of a cycle */
+	bool of_site;	     /* its instance is a site: the node can be ready without it */
 	bool on_request;     /* not before an operator asks */
 	/* What it runs reads cluster.conf itself: enum cluster_follow of each part. */
 	uint8_t reads_cluster[CLUSTER_PARTS];

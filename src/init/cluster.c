@@ -83,7 +83,7 @@ static bool show_setup(const struct supervisor *sv)
 {
 	struct cluster_setup *setup = &process.setup;
 
-	memcpy(setup->secret_key, sv->config->identity.secret_key, sizeof(setup->secret_key));
+	memcpy(setup->secret_key, sv->config->secret_key, sizeof(setup->secret_key));
 	const bool shown = show(sv, setup, cluster_setup_bytes(setup), -1);
 	explicit_bzero(setup->secret_key, sizeof(setup->secret_key));
 	return shown;

@@ -89,11 +89,9 @@ const struct cluster_address *cluster_unserved(void)
 
 	for (size_t i = 0; i < view->state.lease_count; i++) {
 		const struct lease_view *lease = &view->state.lease[i];
-		for (size_t k = 0; k < view->cluster->share_count; k++)
-			if (lease->name[0] && lease->holder == GOSSIP_NONE &&
-			    cluster_share_is_at(&view->cluster->share[k],
-						&view->cluster->address[i]))
-				return &view->cluster->address[i];
+		if (lease->name[0] && lease->holder == GOSSIP_NONE &&
+		    view->cluster->address[i].has_sites)
+			return &view->cluster->address[i];
 	}
 	return NULL;
 }

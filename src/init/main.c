@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/cli/options.h"
+#include "src/base/option.h"
 #include "src/init/server.h"
 #include "src/machine/crash.h"
 #include "src/machine/emergency.h"
@@ -29,7 +29,6 @@
 #include "src/init/log_link.h"
 #include "src/init/reload.h"
 #include "src/init/supervise.h"
-#include "src/worker/worker.h"
 
 #define GIVE_UP_SECONDS 10
 
@@ -91,11 +90,13 @@ static int check_options(struct options *options)
 	return 0;
 }
 
-static int parse_options(int argc, char **argv, struct options *options)
+static int parse_options(int argc, char **argv, const struct config_source *base,
+			 struct options *options)
 {
 	*options = (struct options){
 		.source = {.directory = "/etc/supervisor",
-			   .worker_known = worker_known,
+			   .reader = base->reader,
+			   .worker_known = base->worker_known,
 			   .filter_good = seccomp_known, /* made when there is time */
 			   .leave_out = true},
 		.run_dir = "/run/supervisor",
@@ -371,7 +372,7 @@ static int refuse_options(const struct supervisor *sv, const struct options *opt
 	finish_machine(MACHINE_POWEROFF);
 }
 
-int supervise_main(int argc, char **argv)
+int supervise_main(int argc, char **argv, const struct config_source *base)
 {
 	struct supervisor *sv = &supervisor;
 	struct options options;
@@ -393,7 +394,7 @@ int supervise_main(int argc, char **argv)
 		image_open();
 	}
 	unblock_messages(sv);
-	if (parse_options(argc, argv, &options) < 0)
+	if (parse_options(argc, argv, base, &options) < 0)
 		return refuse_options(sv, &options);
 	umask(022);
 	if (chdir("/") < 0)

@@ -3,8 +3,10 @@
 #ifndef SUPERVISOR_INIT_MAIN_H
 #define SUPERVISOR_INIT_MAIN_H
 
+#include "src/compile/compile.h"
+
 /* argv as of main(): --profile=NAME [--node=NAME] [--config=DIR] [--run=DIR]. Returns an exit code;
- * PID 1 of a machine never returns. */
-int supervise_main(int argc, char **argv);
+ * PID 1 of a machine never returns. `base` has `reader` and `worker_known`. */
+int supervise_main(int argc, char **argv, const struct config_source *base);
 
 #endif

@@ -315,12 +315,6 @@ static bool is_missing(const struct supervisor *sv, size_t i)
 	       !s->life.listens && s->life.state != LIFE_READY && s->life.state != LIFE_ENDED;
 }
 
-static bool is_of_site(const struct supervisor *sv, const struct service_def *def)
-{
-	return sv->config->cluster && def->instance &&
-	       cluster_find_share(sv->config->cluster, def->instance);
-}
-
 /* A service in a slice runs the site's own code, which can end it at will: out of memory, say. */
 static bool concerns_only_its_site(const struct supervisor *sv, size_t i)
 {
@@ -329,7 +323,7 @@ static bool concerns_only_its_site(const struct supervisor *sv, size_t i)
 	const bool past_first_start =
 		life->starts > 1 || (life->starts == 1 && life->state != LIFE_STARTING);
 
-	return is_of_site(sv, instance->def) &&
+	return instance->def->of_site &&
 	       (instance->arrives || (instance->def->slice.name && past_first_start));
 }
 

@@ -252,7 +252,7 @@ static void follow_machine(const struct supervisor *sv, const struct config *old
 static bool is_other_cluster(const struct config *old, const struct config *new)
 {
 	return memcmp(old->cluster_digest, new->cluster_digest, DIGEST_BYTES) != 0 ||
-	       memcmp(old->identity.secret_key, new->identity.secret_key, KEY_BYTES) != 0;
+	       memcmp(old->secret_key, new->secret_key, KEY_BYTES) != 0;
 }
 
 static void carry_out(struct supervisor *sv, const struct reload_plan *plan)

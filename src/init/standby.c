@@ -10,7 +10,7 @@
 #include "src/init/cluster.h"
 #include "src/init/conditions.h"
 #include "src/init/instance.h"
-#include "src/worker/worker.h"
+#include "src/service/gate.h"
 
 #define CALM_MS	 3000  /* what has just ended, or come to the lease's end, has left others to do */
 #define AGAIN_MS 30000 /* after one that failed */

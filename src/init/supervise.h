@@ -17,7 +17,7 @@
 #include <sys/types.h>
 
 #include "src/base/loop.h"
-#include "src/config/config.h"
+#include "src/compile/compile.h"
 #include "src/process/cgroup.h"
 #include "src/process/denied.h"
 #include "src/process/listen.h"

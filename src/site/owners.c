@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "src/site/served.h"
-#include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define FIRST_USER 1000 /* users below belong to the system */
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/clusterfile/variables.h"
 #include "src/syntax/text.h"
 
 /* A growing text; `failed` once it would be too long or memory was short. */
@@ -62,7 +61,7 @@ static bool look_up(const struct expander *e, const char *name, struct value *va
 
 	*value = (struct value){0};
 	snprintf(value->name, sizeof(value->name), "%.*s", (int)strcspn(name, ":"), name);
-	if (!expand_table_read(e, value))
+	if (!e->scope->read(e, value))
 		return false;
 	if (!separator)
 		return true;

@@ -3,7 +3,7 @@
  *
  *   %%            a percent sign
  *   %i            the instance: NAME of share@NAME, the number of a pool's member
- *   %{NAME}       one value, or a list: the table in expand.c, docs/VARIABLES.md in words
+ *   %{NAME}       one value, or a list: the scope knows which
  *   %{LIST:TEXT}  the elements of a list joined by TEXT, a single value
  *
  * Addresses come without their prefix length. A word with a list variable is repeated once per
@@ -18,19 +18,31 @@
 #ifndef SUPERVISOR_SYNTAX_EXPAND_H
 #define SUPERVISOR_SYNTAX_EXPAND_H
 
-#include "src/config/cluster.h"
 #include "src/syntax/lines.h"
 
 #define TEMPLATE_BYTES_MAX (1024u * 1024u) /* of an expanded template file */
 
+#define VARIABLE_BYTES 96 /* between the braces */
+
+/* What a variable stands for: one value, or a list. */
+struct value {
+	struct words words;
+	bool list;
+	char name[VARIABLE_BYTES]; /* of the variable */
+};
+
+struct expander {
+	struct arena *arena; /* all that is made on the way */
+	const struct place *place;
+	const struct expand_scope *scope;
+};
+
 struct expand_scope {
-	const char *instance;		      /* NULL: none */
-	const char *node;		      /* name of this node; NULL: unknown */
-	const struct cluster *cluster;	      /* NULL: no cluster.conf */
-	const struct cluster_node *self;      /* NULL without a cluster */
-	const struct node_identity *identity; /* NULL: not at hand */
-	bool *suited; /* set where a value suits this machine, and no file says it; NULL: not asked
-		       */
+	const char *instance; /* NULL: none */
+	/* Fills `value` for the variable value->name. False: reported. */
+	bool (*read)(const struct expander *e, struct value *value);
+	const void *context; /* for `read` */
+	bool *suited; /* set where a value suits this machine, and no file says it; NULL: not asked */
 };
 
 /*

@@ -216,31 +216,3 @@ bool value_host(const struct place *place, const char *text, char out[HOST_BYTES
 			      "a host name: at most 253 letters, digits, hyphens and dots%s",
 			      text[plain] ? "; write this one in its ASCII form, xn--…" : "");
 }
-
-/* FNV-1a, 32 bits. */
-uint32_t host_hash(const char *name)
-{
-	uint32_t hash = 2166136261u;
-
-	for (; *name; name++)
-		hash = (hash ^ (uint8_t)*name) * 16777619u;
-	return hash;
-}
-
-bool site_name(const char *text, char name[NAME_BYTES])
-{
-	char host[HOST_BYTES];
-
-	/* Such a name is never changed: a directory may have it. */
-	if (!is_name(text)) {
-		if (!host_normalize(text, host))
-			return false;
-		text = host;
-	}
-	memset(name, 0, NAME_BYTES);
-	if (strlen(text) < NAME_BYTES)
-		memcpy(name, text, strlen(text) + 1);
-	else
-		snprintf(name, NAME_BYTES, "%.22s-%08x", text, host_hash(text));
-	return true;
-}

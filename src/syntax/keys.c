@@ -8,20 +8,7 @@
 
 #define AMOUNT_BYTES 24
 
-static const struct {
-	const char *where;
-	const struct key *keys;
-} tables[] = {
-	{"cluster.conf", top_keys},
-	{"[node NAME] of cluster.conf", node_keys},
-	{"[address NAME] of cluster.conf", address_keys},
-	{"[share NAME] of cluster.conf", share_keys},
-	{"node.conf", identity_keys},
-	{"a profile", profile_keys},
-	{"a service's file", service_keys},
-};
-
-static bool is_named(const struct key *key, const char *name)
+bool key_is_named(const struct key *key, const char *name)
 {
 	const size_t length = strcspn(key->name, "*");
 
@@ -39,7 +26,7 @@ const struct key *key_find(const struct key *table, const struct line *line,
 {
 	const struct key *key = table;
 
-	while (key->name && !is_named(key, line->key))
+	while (key->name && !key_is_named(key, line->key))
 		key++;
 	if (line->kind == LINE_SECTION) {
 		place_wrong(place, "found a section, expected KEY = VALUE lines only");
@@ -64,7 +51,7 @@ int key_line(const struct key *table, const int lines[TABLE_KEYS_MAX], const cha
 {
 	const struct key *key = table;
 
-	while (!is_named(key, name))
+	while (!key_is_named(key, name))
 		key++;
 	return lines[key - table];
 }
@@ -78,30 +65,6 @@ bool key_words_good(const struct key *key, const struct place *place, const stru
 		if (!key->each(place, words->word[i]))
 			return false;
 	return true;
-}
-
-const char *key_name(size_t index)
-{
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
-		for (const struct key *key = tables[i].keys; key->name; key++)
-			if (index-- == 0)
-				return key->name;
-	return NULL;
-}
-
-bool key_help(const char *name, void (*tell)(const char *where, const char *name, const char *help))
-{
-	bool any = false;
-
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-		for (const struct key *key = tables[i].keys; key->name; key++) {
-			if (!is_named(key, name))
-				continue;
-			tell(tables[i].where, key->name, key->help);
-			any = true;
-		}
-	}
-	return any;
 }
 
 /* In the largest unit that divides it. */

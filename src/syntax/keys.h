@@ -49,8 +49,11 @@ enum key_flag {
 	KEY_FLAGS = 6, /* so many bits; those of one table alone come after them */
 };
 
+/* A table of them ends with a row without a name. */
 struct key {
-	const char *name, *help; /* NAME*: all that begin so */
+	const char *name; /* NAME*: all that begin so */
+	/* The key's row in the manual, and its text in `help` and in completion. */
+	const char *help_default, *help;
 	unsigned flags;
 	enum kind kind;
 	uint32_t at;   /* the value's place in the struct that the file, or section, is about */
@@ -64,6 +67,7 @@ struct key {
 	/* KIND_OWN, anything else: reads the value, or its words. */
 	union {
 		bool (*set)(struct parser *parser, const struct place *place, const char *value);
+		bool (*secret)(const struct place *place, const char *value, void *field);
 		bool (*profile)(struct profile_reader *reader, const struct place *place,
 				const struct words *words, void *field);
 		bool (*service)(struct service_reader *reader, const struct place *place,
@@ -73,11 +77,6 @@ struct key {
 	uint32_t cage;	   /* service: 1 << enum cage_bit that it turns on */
 	uint8_t parts; /* cluster.conf: bits of enum cluster_part that it is in; 0: its section's */
 };
-
-/* Each ends with a row without a name. */
-extern const struct key top_keys[], node_keys[], address_keys[], share_keys[]; /* cluster.conf */
-extern const struct key identity_keys[];				       /* node.conf */
-extern const struct key profile_keys[], service_keys[];
 
 /*
  * The row of the line's key; the line's number goes to the same place in `lines`. NULL when
@@ -95,10 +94,7 @@ bool key_set(const struct key *key, const struct place *place, const char *value
 bool key_is_none(const struct key *key, const char *value);
 /* Of a key with `each`: whether there are not too many words, and all are good. */
 bool key_words_good(const struct key *key, const struct place *place, const struct words *words);
-/* Of all files, one after another; NULL behind the last. */
-const char *key_name(size_t index);
-/* Tells what the keys of that name are for, in each file; false: there are none. */
-bool key_help(const char *name,
-	      void (*tell)(const char *where, const char *name, const char *help));
+/* Whether it is the row of a key of that name. */
+bool key_is_named(const struct key *key, const char *name);
 
 #endif

@@ -25,7 +25,7 @@
 
 #include "src/base/arena.h"
 #include "src/syntax/report.h"
-#include "src/config/service.h"
+#include "src/syntax/types.h"
 
 #define SMALL_ALPHANUMERIC "abcdefghijklmnopqrstuvwxyz0123456789" /* for strspn(3) */
 #define ALPHANUMERIC	   SMALL_ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -358,3 +358,17 @@ const char *nearest(const char *text, const char *(*candidate)(size_t index, con
 	}
 	return best;
 }
+
+bool value_site_path(const struct place *place, const char *text)
+{
+	return value_path(place, text) &&
+	       (!strpbrk(text, "\"\\") || place_expected(place, text, "no \" and no \\ in it"));
+}
+
+const char *refused_name_instead(const struct refused_name *table, const char *name, size_t length)
+{
+	while (table->name &&
+	       (strlen(table->name) != length || strncasecmp(table->name, name, length) != 0))
+		table++;
+	return table->instead;
+}

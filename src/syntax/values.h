@@ -10,9 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "src/config/cluster.h"
 #include "src/syntax/lines.h"
-#include "src/config/service.h"
 
 /* "500ms", "5s", "2m", "1h", up to 24h; "none" = 0. */
 bool value_duration(const struct place *place, const char *text, uint32_t *ms);
@@ -43,6 +41,8 @@ bool value_key(const struct place *place, const char *text,
 bool value_disk(const struct place *place, const char *text);
 /* An absolute path without "." and ".." and empty components. */
 bool value_path(const struct place *place, const char *text);
+/* A path within a site. It cannot end a quoted text in the configuration of a server. */
+bool value_site_path(const struct place *place, const char *text);
 bool path_is_local(const char *path);
 /* A path where PID 1 itself may look: nothing there waits for a server or for a replicated disk. */
 bool value_local_path(const struct place *place, const char *text);
@@ -85,6 +85,13 @@ struct named {
 };
 
 const struct named *find_named(const struct named *table, const char *name); /* NULL: none */
+
+/* A name that a value may not have, and what to use instead. A table ends with a row of zeros. */
+struct refused_name {
+	const char *name, *instead;
+};
+/* NULL: the name is not in the table. Case is ignored. */
+const char *refused_name_instead(const struct refused_name *table, const char *name, size_t length);
 
 /* The candidate nearest to `text` (at most 3 edits and fewer than half of it), or NULL. */
 const char *nearest(const char *text, const char *(*candidate)(size_t index, const void *context),

@@ -13,56 +13,9 @@
 #include <stdarg.h>
 #include <stdbool.h>
 
-#include "src/config/cluster.h"
+#include "src/clusterfile/parse.h"
+#include "src/service/gate.h"
 
-/* The workers, one a line; the table of names is in supervisor.c. argv[0] is the name. */
-int module_worker(int argc, char **argv);
-int drbd_worker(int argc, char **argv);
-int dlm_worker(int argc, char **argv);
-int fence_worker(int argc, char **argv);
-int ocfs2_worker(int argc, char **argv);
-int share_dirs_worker(int argc, char **argv);
-int share_files_worker(int argc, char **argv);
-int agent_worker(int argc, char **argv);
-int network_worker(int argc, char **argv);
-int access_log_worker(int argc, char **argv);
-int address_worker(int argc, char **argv);
-int backends_worker(int argc, char **argv);
-int memory_worker(int argc, char **argv);
-int site_limits_worker(int argc, char **argv);
-int nameserver_worker(int argc, char **argv);
-int netns_worker(int argc, char **argv);
-int mail_worker(int argc, char **argv);
-int nfs_clients_worker(int argc, char **argv);
-int nfsd_worker(int argc, char **argv);
-int nfsd_watchdog_worker(int argc, char **argv);
-int quota_worker(int argc, char **argv);
-int quota_recount_worker(int argc, char **argv);
-int serve_worker(int argc, char **argv);
-int settings_worker(int argc, char **argv);
-int share_worker(int argc, char **argv);
-int share_owner_worker(int argc, char **argv);
-int old_sessions_worker(int argc, char **argv);
-int cachefiles_worker(int argc, char **argv);
-int check_worker(int argc, char **argv);
-int certificates_worker(int argc, char **argv);
-int changes_worker(int argc, char **argv);
-int https_worker(int argc, char **argv);
-int passwords_worker(int argc, char **argv);
-int pause_worker(int argc, char **argv);
-int visitors_worker(int argc, char **argv);
-int warm_up_worker(int argc, char **argv);
-int cron_worker(int argc, char **argv);
-int spool_worker(int argc, char **argv);
-int ssh_worker(int argc, char **argv);
-int ssh_forward_worker(int argc, char **argv);
-int transfer_worker(int argc, char **argv);
-int data_health_worker(int argc, char **argv);
-int database_worker(int argc, char **argv);
-int vm_worker(int argc, char **argv);
-
-/* Whether the table of supervisor.c has a worker of that name. */
-bool worker_known(const char *name);
 /* From now on: the last message of this process is told to the supervising process at its end,
  * which shows it as the reason if it failed. */
 void worker_explains(bool does);
@@ -86,9 +39,6 @@ bool worker_reload(struct worker_context *context);
 /* For the one worker that needs the node's secret key: reads node.conf. Likewise; and exits when it
  * cannot be read. The caller wipes it. */
 void worker_load_identity(struct node_identity *identity);
-
-#define WORKER_START	     's' /* what stands at the gate: begin */
-#define WORKER_START_VACATED 'v' /* … and who held the lease before has let go in order */
 
 /*
  * `standby = yes`: returns when the service is to start, maybe days after its process was made;

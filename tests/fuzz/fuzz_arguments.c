@@ -20,11 +20,6 @@ static pid_t this_process;
 
 #define WORDS 64
 
-bool worker_known(const char *name)
-{
-	return name[0] != 'x';
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static int split(char *text, size_t bytes, char *argv[WORDS + 2])
@@ -68,7 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	int argc = split(text, size - 1, argv);
 	for (int i = 1; i < argc; i++)
 		unknown = !is_ours(argv, &i) || unknown;
-	if (parse_options(argc, argv, &options) == 0) {
+	if (parse_options(argc, argv, &(struct config_source){0}, &options) == 0) {
 		assert(this_process == 1 || !unknown);
 		assert(options.source.profile && *options.source.profile);
 		assert(!options.source.node || *options.source.node);

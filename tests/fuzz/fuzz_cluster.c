@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "src/config/cluster.h"
+#include "src/clusterfile/parse.h"
 
 static void sound(const struct cluster *cluster)
 {

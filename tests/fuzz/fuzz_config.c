@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "src/clusterfile/parse.h"
+#include "src/clusterfile/reader.h"
 #include "src/compile/load.h"
 
 static const char cluster_conf[] =
@@ -60,18 +62,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				   .folder = "services/lighttpd",
 				   .text = (const char *)data + 1,
 				   .size = size - 1};
-	const struct config_source source = {0};
+	const struct config_source source = {.reader = &cluster_reader};
 	struct loader loader = {
 		.source = &source,
 		.arena = &arena,
 		.scratch = &scratch,
 		.report = &report,
 		.directory = "/nonexistent",
-		.scope = {.node = "data1", .cluster = cluster(), .self = &cluster()->node[0]},
+		.node = {.name = "data1", .cluster = cluster(), .self = &cluster()->node[0]},
 		.accounts = {.passwd = "root:x:0:0::\nphp:x:800:800::\n",
 			     .group = "staff:x:50:\nbad::\n"}};
 	bool good = true;
 
+	loader_use_variables(&loader);
 	if (data[0] == 's') {
 		static struct service_draft draft;
 		bool instance = size > 1 && data[1] == 'i';

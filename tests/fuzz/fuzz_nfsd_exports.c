@@ -11,7 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct cluster cluster;
+	static struct cluster_share shares[3];
+	static struct cluster cluster = {
+		.share = shares, .certificates = &shares[1], .ssh = &shares[2]};
 	static struct exports_line line;
 	struct exports exports = {
 		.cluster = &cluster, .address = &cluster.address[0], .root = "/data"};

@@ -108,7 +108,7 @@ def test_it_says_that_two_sites_have_one_user(directory):
     path.write_text(path.read_text().replace("user = 1002", "user = 1001"))
     result = check(directory)
     assert result.returncode == 0
-    assert result.stderr.startswith("warning: shares a.example and b.example have the same user: ")
+    assert result.stderr.startswith("warning: sites a.example and b.example have the same user: ")
 
 
 def test_it_says_that_locks_do_not_hold_across_nearest_servers(directory):
@@ -116,7 +116,7 @@ def test_it_says_that_locks_do_not_hold_across_nearest_servers(directory):
     path.write_text(path.read_text() + "nfs = nearest\n")
     result = check(directory)
     assert result.returncode == 0
-    assert result.stderr.startswith("warning: share b.example: nfs = nearest: ")
+    assert result.stderr.startswith("warning: site b.example: nfs = nearest: ")
     assert "flock and fcntl then exclude each other only among nodes of the same server" in result.stderr
 
 

@@ -58,7 +58,7 @@ def test_help_of_one_verb_explains_its_options():
 
 def test_help_of_a_key_names_each_file_that_may_have_it():
     assert run("help", "watchdog").stdout.count("watchdog\n  ") == 2  # a profile, a service
-    assert "[share NAME] of cluster.conf: upload" in run("help", "upload").stdout
+    assert "[site NAME] of cluster.conf: upload" in run("help", "upload").stdout
     assert "a service's file: restart\n" in run("help", "restart").stdout  # which is a verb as well
     assert run("help", "Private_Tmp").stdout == run("help", "private-tmp").stdout != ""
     assert "did you mean private-tmp;" in run("help", "privat-tmp").stderr

@@ -289,7 +289,7 @@ def test_a_move_that_was_interrupted_is_completed(site):
     ([SHARE], b"", "found nothing to read, expected a tar archive"),
     ([SHARE], b"PK\x03\x04....", "found an archive for unzip, expected tar"),
     ([SHARE], b"no archive at all" * 100, "tar could not unpack"),
-    (["b.example"], b"x", "found \"b.example\", expected a [share ...] of the cluster file"),
+    (["b.example"], b"x", "found \"b.example\", expected a [site ...] of the cluster file"),
 ])
 def test_what_cannot_be_is_said(site, words, archive, why):
     code, said = site.fill(*words, archive=archive)

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "src/clusterfile/reader.h"
 #include "src/config/config.h"
 
 /* Keys that belong together: KEY_SECRET_1 to KEY_1. The others are only different. */
@@ -96,8 +97,11 @@ static inline void config_remove(const char *name)
 /* Loads profile "t" (NULL: what `profile` says) as `node`; NULL with findings in config_report. */
 static struct config *config_try(const char *profile, const char *node)
 {
-	struct config_source source = {
-		.directory = config_dir, .profile = profile, .node = node, .accounts = config_dir};
+	struct config_source source = {.reader = &cluster_reader,
+				       .directory = config_dir,
+				       .profile = profile,
+				       .node = node,
+				       .accounts = config_dir};
 	memset(&config_report, 0, sizeof(config_report));
 	config_file("passwd", PASSWD);
 	config_file("group", GROUP);

@@ -68,7 +68,7 @@ static int setup(void **state)
 	memset(&process, 0, sizeof(process));
 	memset(&said, 0, sizeof(said));
 	make_cluster(&cluster);
-	config.identity.secret_key[0] = 1;
+	config.secret_key[0] = 1;
 	take_cluster(&supervisor);
 	assert_true(process.setup.number == 1);
 	view.running = true;

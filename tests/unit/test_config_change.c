@@ -2,6 +2,8 @@
  * cluster files say the same, and whether the files are those that were loaded. */
 #include "tests/unit/config_files.h"
 
+#include "src/clusterfile/reader.h"
+
 static uint8_t digest[3][DIGEST_BYTES]; /* of the service before: digest, live; of the files */
 
 /* Which of these a file's text changes: bits 1, 2, 4. */
@@ -111,7 +113,8 @@ static void a_pool_of_another_size(void **state)
 	config_file("profiles/t.profile", "services = p\n");
 	config_file("services/p.service", "start = /bin/x\ninstances = 2\n");
 	struct pool_size size[] = {{"other", 9}, {"p", 3}};
-	struct config_source source = {.directory = config_dir,
+	struct config_source source = {.reader = &cluster_reader,
+				       .directory = config_dir,
 				       .profile = "t",
 				       .accounts = config_dir,
 				       .pool_size = size,

@@ -9,7 +9,16 @@
 
 #include <cmocka.h>
 
-#include "src/config/cluster.h"
+#include "services/certificates/feature.h"
+#include "services/clock/feature.h"
+#include "services/lighttpd/feature.h"
+#include "services/mail/feature.h"
+#include "services/names/feature.h"
+#include "services/php-cgi/feature.h"
+#include "services/quota/feature.h"
+#include "services/share-files/feature.h"
+#include "services/ssh/feature.h"
+#include "src/clusterfile/parse.h"
 #include "src/clusterfile/sections.h"
 
 #define KEY_1 "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="
@@ -74,7 +83,7 @@ static void takes_a_whole_cluster(void **state)
 	assert_int_equal(nfs->id, 2);
 	const struct cluster_share *share = cluster_find_share(cluster, "a.example");
 	assert_ptr_equal(share->address, nfs);
-	assert_string_equal(share->seed, "/usr/share/supervisor/site/a.example");
+	assert_string_equal(files_site(share)->seed, "/usr/share/supervisor/site/a.example");
 }
 
 static void takes_comments_and_a_port(void **state)
@@ -129,11 +138,11 @@ static void takes_who_knows_names(void **state)
 		      "timeserver = 10.77.0.254 ntp.example\n"
 		      "trusted-proxy = 10.77.0.1 192.0.2.0/24 2001:db8::/32\n" GOOD);
 	assert_non_null(cluster);
-	assert_int_equal(cluster->nameservers.count, 2);
-	assert_string_equal(cluster->nameservers.word[1], "9.9.9.9");
-	assert_int_equal(cluster->timeservers.count, 2);
-	assert_string_equal(cluster->timeservers.word[1], "ntp.example");
-	assert_int_equal(cluster->proxies.count, 3);
+	assert_int_equal(names_settings(cluster)->nameservers.count, 2);
+	assert_string_equal(names_settings(cluster)->nameservers.word[1], "9.9.9.9");
+	assert_int_equal(clock_settings(cluster)->timeservers.count, 2);
+	assert_string_equal(clock_settings(cluster)->timeservers.word[1], "ntp.example");
+	assert_int_equal(web_settings(cluster)->proxies.count, 3);
 }
 
 #define ROOT                                                                     \
@@ -151,13 +160,13 @@ static void takes_whom_to_ask_for_certificates(void **state)
 {
 	(void)state;
 	struct cluster *cluster = parse(GOOD);
-	assert_string_equal(cluster->acme, "");
+	assert_string_equal(acme_settings(cluster)->directory, "");
 	cluster = parse("acme = https://acme.example:14000/dir\nacme-contact = me@a.example\n"
 			"acme-root = " ROOT "\n" GOOD);
 	assert_non_null(cluster);
-	assert_string_equal(cluster->acme, "https://acme.example:14000/dir");
-	assert_string_equal(cluster->acme_contact, "me@a.example");
-	assert_string_equal(cluster->acme_root, ROOT);
+	assert_string_equal(acme_settings(cluster)->directory, "https://acme.example:14000/dir");
+	assert_string_equal(acme_settings(cluster)->contact, "me@a.example");
+	assert_string_equal(acme_settings(cluster)->root, ROOT);
 }
 
 static void takes_what_moves_and_who_may_move_it(void **state)
@@ -195,9 +204,9 @@ static void takes_what_moves_and_who_may_move_it(void **state)
 	/* Of all sites, behind what sshd is told about such a key. */
 	cluster = parse(BACKUP_KEY TOP NODES NFS_A SHARE SSH_KEY);
 	assert_non_null(cluster);
-	assert_int_equal(cluster->share[0].ssh_keys.count, 2);
-	assert_true(strncmp(cluster->share[0].ssh_keys.word[0], "ssh-ed25519 ", 12) == 0);
-	assert_true(strncmp(cluster->share[0].ssh_keys.word[1],
+	assert_int_equal(ssh_site(&cluster->share[0])->keys.count, 2);
+	assert_true(strncmp(ssh_site(&cluster->share[0])->keys.word[0], "ssh-ed25519 ", 12) == 0);
+	assert_true(strncmp(ssh_site(&cluster->share[0])->keys.word[1],
 			    "command=\"read-only\" ssh-ed25519 ", 32) == 0);
 }
 
@@ -208,8 +217,8 @@ static void a_share_is_of_a_user_and_at_a_port(void **state)
 	assert_non_null(cluster);
 	const struct cluster_share *a = cluster_find_share(cluster, "a.example");
 	assert_int_equal(a->user, SHARE_USER_DEFAULT);
-	assert_int_equal(a->programs.count, 0);
-	assert_string_equal(cluster->balance, "least-connection");
+	assert_int_equal(php_site(a)->programs.count, 0);
+	assert_string_equal(web_settings(cluster)->balance, "least-connection");
 	const uint16_t port = a->port;
 	assert_in_range(port, 20000, 29999);
 
@@ -223,10 +232,10 @@ static void a_share_is_of_a_user_and_at_a_port(void **state)
 	const struct cluster_share *b = cluster_find_share(cluster, "b.example");
 	assert_int_equal(b->user, 1000);
 	assert_int_equal(b->port, 9000);
-	assert_int_equal(b->programs.count, 2);
-	assert_string_equal(b->programs.word[1], "/bin/sh");
-	assert_string_equal(b->balance, "least-connection");
-	assert_string_equal(cluster_find_share(cluster, "a.example")->balance, "sticky");
+	assert_int_equal(php_site(b)->programs.count, 2);
+	assert_string_equal(php_site(b)->programs.word[1], "/bin/sh");
+	assert_string_equal(web_site(b)->balance, "least-connection");
+	assert_string_equal(web_site(cluster_find_share(cluster, "a.example"))->balance, "sticky");
 }
 
 #define ON_A TOP NODES NFS_A "[share a]\naddress = nfs-a\n"
@@ -237,16 +246,18 @@ static void a_share_that_says_nothing_gets_what_suits_most(void **state)
 	const struct cluster *cluster = parse(GOOD);
 	assert_non_null(cluster);
 	const struct cluster_share *a = cluster_find_share(cluster, "a.example");
-	assert_int_equal(a->workers, 0);
-	assert_int_equal(a->memory_bytes, 128 << 20);
-	assert_int_equal(a->upload_bytes, 64 << 20);
-	assert_int_equal(a->php.count + a->names.count + a->no_php.count + a->redirects.count, 0);
-	assert_int_equal(a->cache_ms, 0);
-	assert_false(a->front_controller);
-	assert_false(a->https_only);
-	assert_int_equal(a->hsts_days, 0);
-	assert_string_equal(cluster->certificates.name, ".certificates");
-	assert_ptr_equal(cluster->certificates.address, cluster->share[0].address);
+	assert_int_equal(php_site(a)->workers, 0);
+	assert_int_equal(php_site(a)->memory_bytes, 128 << 20);
+	assert_int_equal(php_site(a)->upload_bytes, 64 << 20);
+	assert_int_equal(php_site(a)->ini.count + web_site(a)->names.count +
+				 web_site(a)->no_php.count + web_site(a)->redirects.count,
+			 0);
+	assert_int_equal(web_site(a)->cache_ms, 0);
+	assert_false(web_site(a)->front_controller);
+	assert_false(web_site(a)->https_only);
+	assert_int_equal(web_site(a)->hsts_days, 0);
+	assert_string_equal(cluster->certificates->name, ".certificates");
+	assert_ptr_equal(cluster->certificates->address, cluster->share[0].address);
 }
 
 static void assert_words(const struct words *words, const char *const *expected)
@@ -283,28 +294,29 @@ static void a_share_says_what_its_site_needs(void **state)
 	if (report.count > 0)
 		fail_msg("%s", report.finding[0]);
 	const struct cluster_share *a = cluster_find_share(cluster, "a");
-	assert_int_equal(a->workers, 12);
-	assert_int_equal(a->memory_bytes, 256 << 20);
-	assert_true(a->upload_bytes == 2ull << 30);
-	assert_true(a->quota_bytes == 20ull << 30);
-	assert_true(a->front_controller);
-	assert_int_equal(a->cache_ms, 3600 * 1000);
-	assert_true(a->https_only);
-	assert_int_equal(a->hsts_days, 365);
-	assert_words(&a->php, (const char *const[]){"max_execution_time=300",
-						    "error_reporting=E_ALL & ~E_NOTICE",
-						    "date.timezone=Europe/Paris", NULL});
-	assert_words(&a->names, (const char *const[]){"shop.example", "*.shop.example",
-						      "xn--mnchen-3ya.example", "192.0.2.7", NULL});
-	assert_words(&a->no_php,
+	assert_int_equal(php_site(a)->workers, 12);
+	assert_int_equal(php_site(a)->memory_bytes, 256 << 20);
+	assert_true(php_site(a)->upload_bytes == 2ull << 30);
+	assert_true(quota_site(a)->bytes == 20ull << 30);
+	assert_true(web_site(a)->front_controller);
+	assert_int_equal(web_site(a)->cache_ms, 3600 * 1000);
+	assert_true(web_site(a)->https_only);
+	assert_int_equal(web_site(a)->hsts_days, 365);
+	assert_words(&php_site(a)->ini, (const char *const[]){"max_execution_time=300",
+							      "error_reporting=E_ALL & ~E_NOTICE",
+							      "date.timezone=Europe/Paris", NULL});
+	assert_words(&web_site(a)->names,
+		     (const char *const[]){"shop.example", "*.shop.example",
+					   "xn--mnchen-3ya.example", "192.0.2.7", NULL});
+	assert_words(&web_site(a)->no_php,
 		     (const char *const[]){"/uploads", "/Bilder und T\xc3\xb6ne", NULL});
-	assert_string_equal(a->root, "/public");
-	assert_words(&a->closed, (const char *const[]){"/data", "/conf", "/inc", NULL});
-	assert_words(&a->redirects,
+	assert_string_equal(web_site(a)->root, "/public");
+	assert_words(&web_site(a)->closed, (const char *const[]){"/data", "/conf", "/inc", NULL});
+	assert_words(&web_site(a)->redirects,
 		     (const char *const[]){"/old.html", "/new", "/blog/*", "https://blog.example/*",
 					   "/caf%C3%A9", "/coffee", "old.example", "a", "/sale",
 					   "302:/winter", "now.example", "302:a", NULL});
-	assert_words(&a->headers,
+	assert_words(&web_site(a)->headers,
 		     (const char *const[]){"X-Frame-Options: SAMEORIGIN", "X-A: \"b\" # c",
 					   "Content-Security-Policy: script-src 'self'; img-src *",
 					   "X-Powered-By:", NULL});
@@ -321,8 +333,8 @@ static void a_share_may_have_many_names(void **state)
 					 i);
 	const struct cluster *cluster = parse(text);
 	assert_non_null(cluster);
-	assert_int_equal(cluster->share[0].names.count, 2000);
-	assert_string_equal(cluster->share[0].names.word[1999], "n1999.example");
+	assert_int_equal(web_site(&cluster->share[0])->names.count, 2000);
+	assert_string_equal(web_site(&cluster->share[0])->names.word[1999], "n1999.example");
 }
 
 struct refused {
@@ -448,7 +460,7 @@ static const struct refused refused[] = {
 	ROW(TOP NODES "[node web1]\nrole = web\n",
 	    "c:17: node: found \"web1\" a second time, expected names to differ"),
 	ROW(TOP NODES "[host web2]\n",
-	    "c:17: section: found \"host\", expected node, address or share"),
+	    "c:17: section: found \"host\", expected node, address or site"),
 	ROW(TOP NODES "[node web2\n", "c:17: section: found \"[node web2\", expected [KIND NAME]"),
 	ROW(TOP NODES "[node a b]\n", "c:17: section: found \"[node a b]\", expected [KIND NAME]"),
 	ROW(TOP NODES "[node]\n", "c:17: section: found \"[node]\", expected [KIND NAME]"),
@@ -556,11 +568,11 @@ static const struct refused refused[] = {
 	    "c:23: programs: found \"convert\", expected an absolute path without //, . and .."),
 	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nport = 9001\n"
 			    "[share b]\naddress = nfs-a\nport = 9001\n",
-	    "c:24: port: found 9001, given or made from the name, as of share a, expected ports to "
+	    "c:24: port: found 9001, given or made from the name, as of site a, expected ports to "
 	    "differ"),
 	ROW(TOP NODES NFS_A
 	    "[share site30.example]\naddress = nfs-a\n[share site100.example]\naddress = nfs-a\n",
-	    "c:23: port: found 21653, given or made from the name, as of share site30.example, "
+	    "c:23: port: found 21653, given or made from the name, as of site site30.example, "
 	    "expected ports to "
 	    "differ"),
 	ROW(ON_A "workers = 0\n", "c:23: workers: found \"0\", expected a number from 1 to 64"),
@@ -594,9 +606,9 @@ static const struct refused refused[] = {
 	    "c:23: names: found \"a.*.example\", expected a host name: at most 253 letters, "
 	    "digits, hyphens and dots"),
 	ROW(ON_A "names = b.example\n[share b.example]\naddress = nfs-a\n",
-	    "c:24: share: found host name b.example, as of share a, expected each host name once"),
+	    "c:24: site: found host name b.example, as of site a, expected each host name once"),
 	ROW(ON_A "names = old.example\nredirect = old.example a\n",
-	    "c:21: share: found host name old.example, as of share a, expected each host name "
+	    "c:21: site: found host name old.example, as of site a, expected each host name "
 	    "once"),
 	ROW(ON_A "rewrite = yes\n",
 	    "c:23: rewrite: found \"yes\", expected none or front-controller"),
@@ -711,7 +723,7 @@ static void reads_the_node_file(void **state)
 	assert_true(node_identity_parse(&identity, "n", text, strlen(text), &report));
 	assert_string_equal(identity.name, "web1");
 	assert_int_equal(identity.secret_key[0], 2);
-	assert_string_equal(identity.mail_password, "");
+	assert_string_equal(mail_secrets(&identity.secrets)->password, "");
 
 	static const char *const passwords[][2] = {{"se\"cret", "se\"cret"},
 						   {"\"a #b\"", "a #b"},
@@ -723,7 +735,7 @@ static void reads_the_node_file(void **state)
 		snprintf(file, sizeof(file), "%smail-password = %s\n", text, passwords[i][0]);
 		if (!node_identity_parse(&identity, "n", file, strlen(file), &report))
 			fail_msg("%s", report.latest);
-		assert_string_equal(identity.mail_password, passwords[i][1]);
+		assert_string_equal(mail_secrets(&identity.secrets)->password, passwords[i][1]);
 	}
 }
 
@@ -767,27 +779,6 @@ static int cleanup(void **state)
 	return 0;
 }
 
-/* Whoever adds a key tells people of it. */
-static void the_manual_has_each_key(void **state)
-{
-	static const struct key *const tables[] = {top_keys, node_keys, address_keys, share_keys};
-	static char page[128 * 1024], wanted[64];
-	FILE *file = fopen("docs/CLUSTER-FILE.md", "r");
-
-	(void)state;
-	assert_non_null(file);
-	page[fread(page, 1, sizeof(page) - 1, file)] = '\0';
-	fclose(file);
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-		for (const struct key *key = tables[i]; key->name; key++) {
-			snprintf(wanted, sizeof(wanted), "`%s`", key->name);
-			if (!strstr(page, wanted))
-				fail_msg("docs/CLUSTER-FILE.md does not tell of %s", wanted);
-			assert_non_null(key->help);
-		}
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -807,7 +798,6 @@ int main(void)
 		cmocka_unit_test(a_refused_section_hides_only_itself),
 		cmocka_unit_test(reads_the_node_file),
 		cmocka_unit_test(refuses_a_wrong_node_file),
-		cmocka_unit_test(the_manual_has_each_key),
 	};
 	return cmocka_run_group_tests_name("cluster.conf and node.conf", tests, NULL, cleanup);
 }

@@ -2,9 +2,11 @@
  * overrides what. */
 #include "tests/unit/config_files.h"
 
+#include "src/clusterfile/reader.h"
 #include "src/compile/check.h"
 #include "src/base/embedded.h"
 #include "services/php-cgi/workers.h"
+#include "src/site/site.h"
 
 static void clear(void)
 {
@@ -577,7 +579,8 @@ static void wrong_profiles_are_refused(void **state)
 /* It goes by the other lines, and by what the profile is without these. */
 static void a_machine_boots_without_the_wrong_lines_of_its_profile(void **state)
 {
-	const struct config_source source = {.directory = config_dir,
+	const struct config_source source = {.reader = &cluster_reader,
+					     .directory = config_dir,
 					     .profile = "t",
 					     .node = "web1",
 					     .accounts = config_dir,
@@ -682,6 +685,19 @@ static void what_overrides_what(void **state)
 	assert_string_equal(config->service[0].file, "(built-in)/services/node/network.service");
 	config_free(config);
 
+	/* Its template is in the feature's folder, or in the folder that the service had before. */
+	config_file("services/network.service",
+		    "start = /bin/own\ntemplate = own.in -> /run/own\n");
+	config_file("services/network/own.in", "former");
+	config = config_good("t", NULL);
+	assert_string_equal(config->service[0].template[0].text, "former");
+	config_free(config);
+	config_file("services/node/own.in", "present");
+	config = config_good("t", NULL);
+	assert_string_equal(config->service[0].template[0].text, "present");
+	config_free(config);
+	config_remove("services/network.service");
+
 	/* So does a profile. */
 	config_file("profiles/web.profile", "services = network\n");
 	config = config_good("web", NULL);
@@ -713,7 +729,8 @@ static void files_that_cannot_be_read(void **state)
 static void the_boot_part_needs_no_cluster(void **state)
 {
 	(void)state;
-	struct config_source source = {.directory = config_dir, .profile = "t"};
+	struct config_source source = {
+		.reader = &cluster_reader, .directory = config_dir, .profile = "t"};
 	config_file("profiles/t.profile",
 		    "role = web\nboot-modules = virtio_net\nsysctl = a=%{address}\n"
 		    "watchdog = /dev/watchdog1 1m\nservices = x@%{shares}\n");
@@ -735,7 +752,8 @@ static struct config_report warnings;
 static void check_looks_at_everything(void **state)
 {
 	(void)state;
-	struct config_source source = {.directory = config_dir, .accounts = config_dir};
+	struct config_source source = {
+		.reader = &cluster_reader, .directory = config_dir, .accounts = config_dir};
 	struct check_summary summary;
 	config_file("passwd", PASSWD);
 	config_file("group", GROUP);
@@ -781,7 +799,8 @@ static bool only_read(const struct words *words, char *error, size_t error_bytes
 static void workers_and_filters_are_looked_up(void **state)
 {
 	(void)state;
-	struct config_source source = {.directory = config_dir,
+	struct config_source source = {.reader = &cluster_reader,
+				       .directory = config_dir,
 				       .profile = "t",
 				       .worker_known = only_mount,
 				       .filter_good = only_read};
@@ -811,7 +830,8 @@ static void workers_and_filters_are_looked_up(void **state)
 static void the_built_in_profiles_load(void **state)
 {
 	(void)state;
-	struct config_source source = {.directory = config_dir, .accounts = config_dir};
+	struct config_source source = {
+		.reader = &cluster_reader, .directory = config_dir, .accounts = config_dir};
 	struct check_summary summary;
 	size_t profiles = 0;
 	config_file("passwd", PASSWD);

@@ -8,7 +8,12 @@
 
 #include <cmocka.h>
 
-#include "src/config/cluster.h"
+#include "services/lighttpd/feature.h"
+#include "services/mail/feature.h"
+#include "services/names/feature.h"
+#include "services/php-cgi/feature.h"
+#include "services/quota/feature.h"
+#include "src/clusterfile/parse.h"
 #include "src/syntax/lines.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
@@ -75,7 +80,8 @@ static void sizes_have_the_units_of_a_price_list(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
-		assert_int_equal(site("a", cases[i].line)->quota_bytes, cases[i].mebibytes << 20);
+		assert_int_equal(quota_site(site("a", cases[i].line))->bytes,
+				 cases[i].mebibytes << 20);
 	/* One and a half, or fifteen hundred? */
 	refused("a", "quota = 1.500M", "expected a size such as 64K, 1M, 2G, 1.5G");
 	refused("a", "quota = 1,500M", "expected a size such as 64K, 1M, 2G, 1.5G");
@@ -91,8 +97,8 @@ static void yes_and_no_have_other_names(void **state)
 	assert_true(taken("strict-reads = Yes", "a", "")->strict_reads);
 	assert_true(taken("strict-reads = ON", "a", "")->strict_reads);
 	assert_false(taken("strict-reads = False", "a", "")->strict_reads);
-	assert_int_equal(site("a", "mail = off")->mail_limit, 0);
-	assert_int_equal(site("a", "programs = None")->programs.count, 0);
+	assert_int_equal(mail_site(site("a", "mail = off"))->limit, 0);
+	assert_int_equal(php_site(site("a", "programs = None"))->programs.count, 0);
 }
 
 /* "closed = /a, /b" once closed a folder "a," and left /a open. */
@@ -108,15 +114,18 @@ static void commas_part_the_words_of_a_list(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
-		assert_string_equal(joined(&site("a", cases[i][0])->closed), cases[i][1]);
-	assert_string_equal(joined(&site("a", "names = b.example, c.example,d.example")->names),
-			    "<b.example><c.example><d.example>");
+		assert_string_equal(joined(&web_site(site("a", cases[i][0]))->closed), cases[i][1]);
+	assert_string_equal(
+		joined(&web_site(site("a", "names = b.example, c.example,d.example"))->names),
+		"<b.example><c.example><d.example>");
 	assert_true(taken("operators = d,", "a", "")->node[0].operates);
 	refused("a", "closed = ,", "expected a value");
-	assert_string_equal(joined(&taken("nameserver = 10.0.0.8,10.0.0.9", "a", "")->nameservers),
+	assert_string_equal(joined(&names_settings(taken("nameserver = 10.0.0.8,10.0.0.9", "a", ""))
+					    ->nameservers),
 			    "<10.0.0.8><10.0.0.9>");
-	assert_string_equal(joined(&site("a", "php = disable_functions=exec,system")->php),
-			    "<disable_functions=exec,system>");
+	assert_string_equal(
+		joined(&php_site(site("a", "php = disable_functions=exec,system"))->ini),
+		"<disable_functions=exec,system>");
 }
 
 /* Copied from a web page, they once became part of the value. */
@@ -132,7 +141,7 @@ static void typographic_quotes_quote(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
-		assert_string_equal(joined(&site("a", cases[i][0])->php), cases[i][1]);
+		assert_string_equal(joined(&php_site(site("a", cases[i][0]))->ini), cases[i][1]);
 	refused("a", "php = user_agent=“a", "expected a closing quote");
 }
 
@@ -149,7 +158,7 @@ static void host_names_are_what_browsers_send(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
-		assert_string_equal(joined(&site("a", cases[i][0])->names), cases[i][1]);
+		assert_string_equal(joined(&web_site(site("a", cases[i][0]))->names), cases[i][1]);
 	/* An umlaut in two parts, as from a file name of macOS: browsers would join them. */
 	refused("a", "names = mu\xcc\x88nchen.example", "write this one in its ASCII form");
 	refused("a", "names = a.example..", "expected a host name");
@@ -177,7 +186,7 @@ static void a_section_gives_its_site_a_short_name(void **state)
 		assert_int_equal(share->port, cluster_share_port(cases[i][1]));
 	}
 	assert_string_equal(site("shop.example.", "")->host, "shop.example");
-	assert_string_equal(site(cases[2][0], "")->mail_from,
+	assert_string_equal(mail_site(site(cases[2][0], ""))->from,
 			    "www@the-customers-own-shop.example.org");
 	refused(cases[2][0], "[share b]\naddress = nfs\nnames = the-customers-own-shop.example.org",
 		"expected each host name once");

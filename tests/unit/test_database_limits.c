@@ -8,7 +8,10 @@
 #include <cmocka.h>
 #include <string.h>
 
+#include "services/database/feature.h"
 #include "services/database/limits.h"
+#include "services/php-cgi/feature.h"
+#include "services/quota/feature.h"
 
 #define GIB (1024 * MIB)
 
@@ -24,10 +27,10 @@ static void a_site_without_keys_has_limits(void **state)
 	assert_int_equal(limits_of(&cluster, &share, 100 * GIB, GIB).size_bytes, GIB);
 	assert_int_equal(limits_of(&cluster, &share, 256 * MIB, GIB).size_bytes, 32 * MIB);
 	assert_int_equal(limits_of(&cluster, &share, GIB, 8 * GIB).memory_bytes, GIB);
-	share.quota_bytes = 5 * GIB;
+	quota_site(&share)->bytes = 5 * GIB;
 	assert_int_equal(limits_of(&cluster, &share, 100 * GIB, GIB).size_bytes, 5 * GIB);
 	/* Each of its workers can connect, as before there was a limit. */
-	share.workers = 64;
+	php_site(&share)->workers = 64;
 	assert_int_equal(limits_of(&cluster, &share, GIB, GIB).connections, 138);
 }
 
@@ -69,7 +72,7 @@ static void the_key_ends_the_allowance_of_an_old_database(void **state)
 	site_of(&share)->allowance = 6 * GIB;
 	assert_int_equal(privileges_at(6 * GIB), MAY_ALL);
 	assert_int_equal(privileges_at(6 * GIB + 1), MAY_ALTER);
-	share.database_limits.size_bytes = 4 * GIB;
+	database_site(&share)->limits.size_bytes = 4 * GIB;
 	site_of(&share)->allowance = 6 * GIB;
 	assert_int_equal(privileges_at(5 * GIB), MAY_ALTER);
 }
@@ -93,7 +96,8 @@ static void on_a_low_disk_only_a_growing_database_is_stopped(void **state)
 static void an_idle_transaction_has_a_time_limit_but_a_load_has_none(void **state)
 {
 	(void)state;
-	struct cluster_share share = {.database_limits.time_ms = 5000};
+	struct cluster_share share = {0};
+	database_site(&share)->limits.time_ms = 5000;
 	const struct session open = {
 		.site = site_of(&share), .in_transaction = true, .transaction_ms = 6000};
 

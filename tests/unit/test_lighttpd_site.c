@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "services/lighttpd/site.h"
+#include "src/clusterfile/parse.h"
 
 #define CLUSTER                                                                                    \
 	"cluster = demo\nvoters = data1\n[node data1]\nrole = data\naddress = 10.0.0.1/24\nkey = " \

@@ -13,6 +13,7 @@
 #define post_send take
 #include "services/mail/count.h"
 #include "services/mail/queue.c"
+#include "services/mail/relay.h"
 #include "src/base/arena.h"
 #include "src/syntax/mail.h"
 

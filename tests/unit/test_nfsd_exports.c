@@ -13,6 +13,7 @@
 #include "services/nfsd/exports.h"
 
 static struct cluster cluster;
+static struct cluster_share shares[CLUSTER_SHARES_MAX + 2];
 static struct exports exports;
 
 static void add_node(const char *name, const char *role, const char *address)
@@ -36,6 +37,10 @@ static int set_up(void **state)
 {
 	(void)state;
 	memset(&cluster, 0, sizeof(cluster));
+	memset(shares, 0, sizeof(shares));
+	cluster.certificates = &shares[0];
+	cluster.ssh = &shares[1];
+	cluster.share = &shares[2];
 	add_node("data1", "data", "10.77.0.11");
 	add_node("php1", "php", "10.77.0.21");
 	add_node("web1", "web", "10.77.0.31");
@@ -155,9 +160,9 @@ static void the_certificates_are_for_web_nodes_alone(void **state)
 	uint8_t key[4];
 	(void)state;
 
-	strcpy(cluster.certificates.name, CERTIFICATES);
-	cluster.certificates.only = "web";
-	cluster.certificates.address = &cluster.address[0];
+	strcpy(cluster.certificates->name, CERTIFICATES);
+	cluster.certificates->only = "web";
+	cluster.certificates->address = &cluster.address[0];
 	/* 0x2401: own id, no subtree check, read-only, and root is root. */
 	snprintf(expected, sizeof(expected),
 		 "web /data/.certificates" FOR_EVER " %u 65534 65534 %u", 0x2401, id);

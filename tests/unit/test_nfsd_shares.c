@@ -16,8 +16,10 @@
 #define DRAFT MARK ".data2"
 
 static char root[] = "/tmp/test-nfsd-shares-XXXXXX";
-static struct cluster cluster = {.share_count = 1,
-				 .share = {{.name = "a.example", .address = &cluster.address[0]}}};
+static struct cluster cluster;
+static struct cluster_share sites[3] = {{.name = "a.example", .address = &cluster.address[0]}};
+static struct cluster cluster = {
+	.share_count = 1, .share = sites, .certificates = &sites[1], .ssh = &sites[2]};
 static const struct exports exports = {
 	.cluster = &cluster, .address = &cluster.address[0], .root = root};
 

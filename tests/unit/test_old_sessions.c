@@ -9,6 +9,8 @@
 
 #include "services/share-files/old-sessions.c"
 
+#include "services/php-cgi/feature.h"
+
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 2000000000 };
 
 static char root[] = "/tmp/test-old-sessions-XXXXXX";
@@ -110,7 +112,7 @@ static void respects_what_the_site_says(void **state)
 	(void)state;
 	put(SESSION("two"), "", NOW - 47 * HOUR);
 	put(SESSION("nine"), "", NOW - 9 * DAY);
-	share.php = (struct words){words, 1};
+	php_site(&share)->ini = (struct words){words, 1};
 	put("a.example/forum/.user.ini", "; for the forum\n session.gc_maxlifetime = \"864000\"\n",
 	    NOW);
 	look(true, 0);
@@ -119,7 +121,7 @@ static void respects_what_the_site_says(void **state)
 	look(true, 0);
 	assert_true(there(SESSION("two")));
 	assert_false(there(SESSION("nine")));
-	share.php = (struct words){0};
+	php_site(&share)->ini = (struct words){0};
 	look(true, 0);
 	assert_false(there(SESSION("two")));
 }

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "services/share-files/complete.h"
+#include "services/share-files/feature.h"
 #include "services/share-files/seed.h"
 #include "src/site/staging.h"
 #include "services/share-files/sweep.h"
@@ -90,7 +91,8 @@ static int tear_down(void **state)
 
 static struct cluster_share share_called(const char *name, const char *seed)
 {
-	struct cluster_share share = {.seed = seed, .user = me.uid};
+	struct cluster_share share = {.user = me.uid};
+	files_site(&share)->seed = seed;
 	snprintf(share.name, sizeof(share.name), "%s", name);
 	return share;
 }
@@ -275,7 +277,7 @@ static void test_no_such_seed(void **state)
 	assert_int_equal(seed_make_share(data, &share, &me), 0);
 	assert_int_equal(seed_fill(data, &share, me.gid), -1);
 	assert_true(seed_is_due(data, share.name));
-	share.seed = "seed";
+	files_site(&share)->seed = "seed";
 	assert_int_equal(seed_fill(data, &share, me.gid), 0);
 	expect_text("data/f.example/index.php", "page");
 }

@@ -1,0 +1,10 @@
+#include "services/dlm/feature.h"
+
+static const struct worker workers[] = {
+	{"dlm", dlm_worker},
+	{0},
+};
+
+const struct feature dlm_feature = {
+	.workers = workers,
+};

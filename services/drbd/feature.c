@@ -1,0 +1,33 @@
+#include "services/drbd/feature.h"
+
+#include "services/drbd/drbd.h"
+#include "src/cli/verbs.h"
+
+static const struct verb verbs[] = {
+	{"fence", cmd_fence, "", "show which data node may write, and why"},
+	{"fence", cmd_fence, "confirm NODE [--yes] [--no-wait]",
+	 "confirm that the other data node is off"},
+	{"fence", cmd_fence, "discard NODE [--yes] [--no-wait]",
+	 "discard writes that only this disk has"},
+	{"fence-peer", cmd_fence_peer, "[RESOURCE]",
+	 "DRBD's handler: exits 7 if the peer is fenced"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"data-health", data_health_worker},
+	{"drbd", drbd_worker},
+	{"fence", fence_worker},
+	{0},
+};
+
+static const struct worker hooks[] = {
+	{DRBD_HELPER_NAME, drbd_helper},
+	{0},
+};
+
+const struct feature drbd_feature = {
+	.verbs = verbs,
+	.workers = workers,
+	.hooks = hooks,
+};

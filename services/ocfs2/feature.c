@@ -1,0 +1,10 @@
+#include "services/ocfs2/feature.h"
+
+static const struct worker workers[] = {
+	{"ocfs2", ocfs2_worker},
+	{0},
+};
+
+const struct feature ocfs2_feature = {
+	.workers = workers,
+};

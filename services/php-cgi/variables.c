@@ -1,0 +1,100 @@
+/* The variables about a site's PHP. */
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+#include "services/php-cgi/feature.h"
+#include "services/php-cgi/workers.h"
+#include "src/clusterfile/variables.h"
+
+static uint64_t machine_memory(void)
+{
+	struct sysinfo machine = {0};
+
+	sysinfo(&machine);
+	return (uint64_t)machine.totalram * machine.mem_unit;
+}
+
+static bool read_workers(struct expansion *e)
+{
+	const uint32_t given = php_site(e->site)->workers;
+	const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+
+	if (given)
+		return variable_add_number(e, given);
+	if (e->suited)
+		*e->suited = true;
+	return variable_add_number(e, workers_for(machine_memory(),
+						  processors > 0 ? (unsigned)processors : 1,
+						  e->cluster->share_count));
+}
+
+static bool read_total_memory(struct expansion *e)
+{
+	const struct php_site *php = php_site(e->site);
+
+	if (php->total_memory_bytes)
+		return variable_add_number(e, php->total_memory_bytes);
+	return variable_add_number(e, workers_total_memory(machine_memory(), php->memory_bytes,
+							   e->cluster->share_count));
+}
+
+static bool read_cpu(struct expansion *e)
+{
+	const uint32_t percent = php_site(e->site)->cpu_percent;
+
+	return percent ? variable_add_number(e, percent) : variable_add(e, "none");
+}
+
+static bool read_post(struct expansion *e)
+{
+	return variable_add_number(e, php_post_bytes(e->site));
+}
+
+static bool read_post_kib(struct expansion *e)
+{
+	return variable_add_number(e, php_post_bytes(e->site) / 1024);
+}
+
+static bool read_seccomp(struct expansion *e)
+{
+	return variable_add(e, php_site(e->site)->programs.count > 0 ? "@php-exec" : "@php");
+}
+
+static bool has_tasks(const struct cluster_share *site)
+{
+	return php_site(site)->cron.count > 0;
+}
+
+static bool read_sites_with_tasks(struct expansion *e)
+{
+	return variable_add_sites(e, has_tasks);
+}
+
+static bool has_warm_up(const struct cluster_share *site)
+{
+	return php_site(site)->warm_up.count > 0;
+}
+
+static bool read_sites_with_warm_up(struct expansion *e)
+{
+	return variable_add_sites(e, has_warm_up);
+}
+
+const struct variable php_variables[] = {
+	{"shares.cron", OF_CLUSTER, FORM_LIST, .read = read_sites_with_tasks},
+	{"shares.warm-up", OF_CLUSTER, FORM_LIST, .read = read_sites_with_warm_up},
+	{"share.programs", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, programs)},
+	{"share.seccomp", OF_SITE, FORM_VALUE, .read = read_seccomp},
+	{"share.workers", OF_SITE, FORM_VALUE, .read = read_workers},
+	{"share.memory", OF_SITE, FORM_BYTES, .at = offsetof(struct php_site, memory_bytes)},
+	{"share.total-memory", OF_SITE, FORM_VALUE, .read = read_total_memory},
+	{"share.cpu", OF_SITE, FORM_VALUE, .read = read_cpu},
+	{"share.processes", OF_SITE, FORM_NUMBER, .at = offsetof(struct php_site, processes)},
+	{"share.upload", OF_SITE, FORM_BYTES, .at = offsetof(struct php_site, upload_bytes)},
+	{"share.post", OF_SITE, FORM_VALUE, .read = read_post},
+	{"share.post-kib", OF_SITE, FORM_VALUE, .read = read_post_kib},
+	{"share.php", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, ini)},
+	{"share.cron", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, cron)},
+	{"share.warm-up", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, warm_up)},
+	{0},
+};

@@ -1,0 +1,66 @@
+#include "services/quota/feature.h"
+
+#include <string.h>
+
+#include "src/cli/verbs.h"
+#include "src/clusterfile/sections.h"
+#include "src/clusterfile/variables.h"
+#include "src/syntax/values.h"
+
+#define AT(member) offsetof(struct quota_site, member)
+static const struct key keys[] = {
+	{"quota", "none",
+	 "size limit of all files of the site, such as `5G`; the site needs its own `user`", 0,
+	 KIND_SIZE, .at = AT(bytes), .least = 1ll << 20, .most = 1ll << 50},
+	{0},
+};
+#undef AT
+
+/* The filesystem counts by who owns a file. */
+static void check_quotas(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		for (size_t j = 0; j < cluster->share_count; j++)
+			if (i != j && quota_site(&cluster->share[i])->bytes > 0 &&
+			    cluster->share[i].user == cluster->share[j].user) {
+				config_report_add(parser->report, parser->file,
+						  parser->entry_line[SECTION_SHARE][i],
+						  "quota: found user %u, who owns the files of %s "
+						  "as well, expected a user of its own",
+						  cluster->share[i].user, cluster->share[j].name);
+				break;
+			}
+}
+
+/* A php node mounts a site with a quota with another option: services/share/share.c. */
+static bool read_write_wait(struct expansion *e)
+{
+	return !e->self || strcmp(e->self->role, "php") != 0 || quota_site(e->site)->bytes == 0 ||
+	       variable_add(e, "SHARE_WRITE=wait");
+}
+
+static const struct variable variables[] = {
+	{"share.write-wait", OF_SITE, FORM_LIST, .read = read_write_wait},
+	{0},
+};
+
+static const struct verb verbs[] = {
+	{"quota", cmd_quota, "", "show each site's disk usage and quota"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"quota", quota_worker},
+	{"quota-recount", quota_recount_worker},
+	{0},
+};
+
+const struct feature quota_feature = {
+	.keys[KEYS_SITE] = {keys, sizeof(struct quota_site)},
+	.resolve = check_quotas,
+	.variables = variables,
+	.verbs = verbs,
+	.workers = workers,
+};

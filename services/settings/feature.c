@@ -1,0 +1,20 @@
+#include "services/settings/feature.h"
+
+#include "src/cli/verbs.h"
+
+static const struct verb verbs[] = {
+	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
+	 "change the configuration of all nodes"},
+	{"apply", cmd_apply, "--back [--yes]", "undo the last apply"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"settings", settings_worker},
+	{0},
+};
+
+const struct feature settings_feature = {
+	.verbs = verbs,
+	.workers = workers,
+};

@@ -1,0 +1,59 @@
+#include "src/feature/feature.h"
+
+#include <stdint.h>
+#include <string.h>
+
+#include "src/base/log.h"
+
+size_t feature_offset(const struct feature *feature, enum key_scope scope)
+{
+	const size_t align = _Alignof(max_align_t);
+	size_t offset = 0;
+
+	for (const struct feature *const *before = features; *before != feature; before++)
+		offset += ((*before)->keys[scope].bytes + align - 1) / align * align;
+	if (offset + feature->keys[scope].bytes > sizeof(struct key_values))
+		fatalx("the features' settings do not fit: enlarge struct key_values");
+	return offset;
+}
+
+void *feature_settings(const struct feature *feature, enum key_scope scope,
+		       const struct key_values *settings)
+{
+	return (void *)(uintptr_t)(settings->bytes + feature_offset(feature, scope));
+}
+
+void feature_set_defaults(enum key_scope scope, struct key_values *settings)
+{
+	for (const struct feature *const *feature = features; *feature; feature++) {
+		const struct feature_keys *keys = &(*feature)->keys[scope];
+		if (keys->defaults)
+			memcpy(feature_settings(*feature, scope, settings), keys->defaults,
+			       keys->bytes);
+	}
+}
+
+static const struct worker *find(const char *name, bool hook)
+{
+	for (const struct feature *const *feature = features; *feature; feature++)
+		for (const struct worker *row = hook ? (*feature)->hooks : (*feature)->workers;
+		     row && row->name; row++)
+			if (strcmp(row->name, name) == 0)
+				return row;
+	return NULL;
+}
+
+const struct worker *feature_worker(const char *name)
+{
+	return find(name, false);
+}
+
+const struct worker *feature_hook(const char *name)
+{
+	return find(name, true);
+}
+
+bool worker_known(const char *name)
+{
+	return feature_worker(name);
+}

@@ -1,0 +1,62 @@
+/*
+ * A site: a directory of the replicated filesystem, with a user and a port. Everything else about
+ * it belongs to a feature, which keeps it in `settings` (src/feature/feature.h).
+ */
+#ifndef SUPERVISOR_SITE_SITE_H
+#define SUPERVISOR_SITE_SITE_H
+
+#include "src/config/cluster.h"
+#include "src/feature/feature.h"
+
+#define CLUSTER_SHARES_MAX 64
+#define SITE_HOST_MAX	   64 /* of a section's name: ub-common-name, RFC 5280 */
+#define SHARE_USER_DEFAULT 800
+#define SHARE_MODE	   0750 /* of the directory: its user, and the web server's group */
+
+/*
+ * Two directories beside the sites are exported like one, each to a single role and through the
+ * first site's address: cluster->certificates to web nodes, cluster->ssh to php nodes. No site can
+ * have these names.
+ */
+#define CERTIFICATES ".certificates"
+#define SSH_KEYS     ".ssh"
+
+struct cluster_share {
+	char name[NAME_BYTES]; /* of its directory, services and login: site_name() */
+	const char *host;      /* its main host name; mostly the same */
+	const struct cluster_address *address; /* of role data */
+	bool nearest;	  /* each node has its own file server: cluster_share_address() */
+	uint32_t user;	  /* uid and gid that own its files and run its pages */
+	uint16_t port;	  /* TCP port of its PHP workers on each php node */
+	const char *only; /* the one role that may mount it; NULL: all but data */
+	uint16_t id;
+	struct key_values settings;
+};
+
+/*
+ * The name that [site TEXT] has in directories, services and logins: the text itself if is_name(),
+ * else its host name. One that is too long is cut, and ends with a hash of the whole. False: no
+ * site can have that name.
+ */
+bool site_name(const char *text, char name[NAME_BYTES]);
+/*
+ * The default port. It depends on the name alone, so other sites may come and go. Two names may get
+ * the same port, which cluster_parse() refuses.
+ */
+uint16_t cluster_share_port(const char *name);
+/* NULL: no such site. */
+const struct cluster_share *cluster_find_share(const struct cluster *cluster, const char *name);
+bool cluster_any_site(const struct cluster *cluster,
+		      bool (*matches)(const struct cluster_share *site));
+/*
+ * The service address through which that node mounts the site. With `nearest`, the nodes of a role
+ * take turns in the order of the file: the first gets the site's own address, the next gets the
+ * next address of role data.
+ */
+const struct cluster_address *cluster_share_address(const struct cluster *cluster,
+						    const struct cluster_share *share,
+						    const struct cluster_node *node);
+/* Whether any node may mount the site through that address. */
+bool cluster_share_is_at(const struct cluster_share *share, const struct cluster_address *address);
+
+#endif
