@@ -24,9 +24,11 @@ usage() {
 usage: ./build.sh [VERB [ARGUMENT...]]
 
   (none)            build build/supervisor: one static, stripped binary
-  test [STAGE...]   build and run the tests: all of them, or the stages
-                    check, unit, system, sim, model, fuzz, vm; analyze, chaos, soak only when
-                    named; arguments after -- go to pytest
+  test              run the tests that do not depend on the host's speed: the stages
+                    check, unit, replay, sim, model, processes, story
+  test all          also run timed, asan, fuzz, machines, cluster, scenarios
+  test STAGE...     run these stages (tests/run.sh describes them); also system, vm,
+                    analyze, chaos, soak; arguments after -- go to pytest
   demo [VERB...]    six virtual machines serving PHP on http://127.0.0.1:8080/
                     (up, down, status, ctl, kill, cut, ...: ./build.sh demo help)
   image ARGUMENT... bake the image of a role: --profile=web --out DIR

@@ -3,7 +3,7 @@
 #
 # VARIANT=static  build/supervisor: musl, static-pie, stripped. The product.
 # VARIANT=asan    build/asan/: glibc, dynamic, address and undefined-behaviour sanitizers.
-#                 Goals: supervisor, unit (tests/unit/test_*.c, each a program)
+#                 Goals: supervisor, unit (tests/unit/test_*.c, each a program), fuzz (for replay)
 # VARIANT=sim     build/sim/: glibc, optimized, no sanitizers. Goal: sim (tests/sim/*.c, one program,
 #                 with the gossip's protocol; also a goal of asan)
 # VARIANT=fuzz    build/fuzz/: clang and libFuzzer. Goal: fuzz (tests/fuzz/fuzz_*.c)
@@ -144,9 +144,12 @@ $(OUT)/sim: $(SIM_OBJECTS) $(SIM_PROTOCOL) $(OUT)/flags
 	@echo "LINK $@"
 	@$(LINK) -o $@ $(SIM_OBJECTS) $(SIM_PROTOCOL) $(LIBS)
 
-$(FUZZ): $(OUT)/%: $(OUT)/tests/fuzz/%.o $(OUT)/libsupervisor.a $(OUT)/flags
+# Without libFuzzer, a target only replays its corpus.
+FUZZ_MAIN := $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,$(OUT)/tests/fuzz/replay.o)
+
+$(FUZZ): $(OUT)/%: $(OUT)/tests/fuzz/%.o $(filter %.o,$(FUZZ_MAIN)) $(OUT)/libsupervisor.a $(OUT)/flags
 	@echo "LINK $@"
-	@$(LINK) -fsanitize=fuzzer -o $@ $< $(OUT)/libsupervisor.a $(LIBS)
+	@$(LINK) -o $@ $< $(FUZZ_MAIN) $(OUT)/libsupervisor.a $(LIBS)
 
 # --- objects; all are made anew when the flags change
 

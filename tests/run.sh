@@ -1,50 +1,77 @@
 #!/bin/bash
 # run.sh [STAGE…] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
 #
-#   check   shellcheck, layout of the C files, length of files and functions; of files that tests/unlinted
-#           does not name also clang-tidy, flake8 and (not of tests) mypy
-#   unit    tests/unit/test_*.c: cmocka programs, with address and undefined-behaviour sanitizers
-#   sim     tests/sim: the gossip and the leases of clusters in virtual time, SIM_SEEDS of them
-#           (10000), and some with sanitizers
-#   model   tests/model: the protocols' models, every state of them, by Spin
-#   system  tests/system/test_*.py: real processes, with the sanitized program and with the product
-#           ($SUPERVISOR_BIN names it) side by side; the sanitized one runs half of them, all in soak
-#   fuzz    tests/fuzz/fuzz_*.c: libFuzzer targets, FUZZ_SECONDS each (2), from the seeds in
-#           tests/fuzz/corpus/NAME/
-#   vm      tests/vm/test_*.py: virtual machines, with the times for a busy host; in soak with the defaults
-#   chaos   tests/chaos: faults by a seeded schedule on the virtual machines, while clients note what
-#           they are promised: test chaos [--seed N] [--minutes M] (2 minutes)
-#   analyze static analysis by three tools, minutes of it: tests/analyze.py; only when asked for
-#   soak    a million seeds of the simulation; whether the same sources make the same program; the
-#           virtual machines also with the stock OCFS2 module, which is seen to lose; each fault of their
-#           disks; every fuzzer for 10 million executions or half an hour, whichever comes first: hours;
-#           only when asked for
-#   all     check unit system sim model fuzz vm (the default)
+# Without a stage it runs these. Their outcome does not depend on the host's speed.
 #
-# A stage that fails does not stop the others; the end shows the summary lines of every runner and
-# the names of the tests that failed, and the exit code is 0 only if nothing failed.
+#   check      shellcheck, layout of the C files, length of files and functions; clang-tidy, flake8 and
+#              mypy (not of tests) for the files that tests/unlinted does not name
+#   unit       tests/unit: cmocka programs, with address and undefined-behaviour sanitizers
+#   replay     tests/fuzz: each target on its corpus, with the same sanitizers
+#   sim        tests/sim: clusters in virtual time, seeds 1 to SIM_SEEDS (10000), some with sanitizers
+#   model      tests/model: every state of the protocols' models, by Spin
+#   processes  tests/system: real processes, except the tests marked `timed`
+#   story      tests/vm/test_story.py: six VMs, a database, a power cut of each role
+#
+# `all` adds these, one at a time:
+#
+#   timed      the system tests marked `timed`: real leases, short timers, storms
+#   asan       half of the system tests, with the sanitized program
+#   fuzz       tests/fuzz: libFuzzer, FUZZ_SECONDS (2) for each target
+#   machines   tests/vm: images, and tests on a single VM
+#   cluster    tests/vm: the tests that share six VMs; a failure gives the next test a new cluster
+#   scenarios  tests/vm: tests with six VMs of their own and the shipped timers
+#
+# `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
+# These run only when they are named:
+#
+#   chaos      tests/chaos: faults by a seeded schedule on the VMs, while clients note what is
+#              acknowledged: test chaos [--seed N] [--minutes M] (2 minutes)
+#   analyze    tests/analyze.py: static analysis by three tools; minutes
+#   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
+#              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
+#              each fuzzer for 10 million executions or half an hour
+#
+# A stage that fails does not stop the others. The output ends with a line for each stage, the skipped
+# tests with their reasons, and the failures. The logs stay in build/test-log.
 
 set -euo pipefail
 cd "$TOP"
 . "$TOP/image/packages.sh"
 
-stages=()
+DEFAULT='check unit replay sim model processes story'
+REST='timed asan fuzz machines cluster scenarios'
+declare -A GROUP=([all]="$DEFAULT $REST" [system]='processes timed asan' [vm]='story machines cluster scenarios')
+ORDER="$DEFAULT $REST chaos analyze soak"
+
+declare -A wanted=()
 pytest_arguments=()
 chaos_arguments=()
-summary=()
-failures=()
-failed=0
-system_pid=''
+background_pid=''
 LOG=$BUILD/test-log
 
 export PYTHONDONTWRITEBYTECODE=1
 export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 
+# The results are kept in files, because some stages run in the background.
 report() { # ok|FAILED STAGE TEXT
-	local line
-	line=$(printf '%-8s %-7s %s' "$2" "$1" "$3")
-	summary+=("$line")
-	[ "$1" != FAILED ] || failed=1
+	printf '%-9s %-7s %s\n' "$2" "$1" "$3" >>"$LOG/summary"
+}
+
+# Keeps a few lines of standard input for the end of the output, which is all that some readers see.
+note_failure() { # WHAT
+	{
+		echo "--- $1"
+		tail -n 15 | cut -c 1-200
+	} >>"$LOG/failures"
+}
+
+# As step, and keeps the end of the output of a command that fails.
+noted_step() { # TEXT COMMAND…
+	local output status=0
+	output=$(step "$@" 2>&1) || status=$?
+	echo "$output"
+	[ "$status" -eq 0 ] || note_failure "$1" <<<"$output"
+	return "$status"
 }
 
 make_variant() { # VARIANT GOAL
@@ -128,7 +155,7 @@ stage_check() {
 	local check bad=0 count=0
 	for check in shell layout length tidy flake8 types; do
 		count=$((count + 1))
-		step "$check" "check_$check" || bad=$((bad + 1))
+		noted_step "$check" "check_$check" || bad=$((bad + 1))
 	done
 	if [ "$bad" -eq 0 ]; then
 		report ok check "$count checks passed"
@@ -159,7 +186,7 @@ report_programs() { # STAGE COUNT WHAT
 		name=${log##*/"$1"-}
 		tail -n 100 "$log"
 		printf '%s\n' "    ${c_red}failed${c_off}: $name"
-		failures+=("$1: $name")
+		grep -avE '^\[ *(RUN|OK) *\]' "$log" | sed '/^Shadow bytes/,$d' | note_failure "$1: $name" || true
 	done
 	if [ "$bad" -eq 0 ]; then
 		report ok "$1" "$2 programs: $3"
@@ -174,14 +201,16 @@ passed() { # LOG…
 
 run_unit() { # NAME
 	local log=$LOG/unit-$1
-	timeout 120 "$BUILD/asan/$1" >"$log" 2>&1 </dev/null || touch "$log.failed"
+	timeout --verbose 600 "$BUILD/asan/$1" >"$log" 2>&1 </dev/null || touch "$log.failed"
+	# A test prints "skipped: REASON" when it skips.
+	sed -n 's/^skipped: /1 unit: /p' "$log" >>"$LOG/skips"
 	printf '    %-28s %s\n' "$1" "$(passed "$log")"
 }
 
 stage_unit() {
 	local names
 	names=$(basename -as .c tests/unit/test_*.c)
-	if ! step "building the unit tests" make_variant asan unit; then
+	if ! noted_step "building the unit tests" make_variant asan unit; then
 		report FAILED unit "does not build"
 		return
 	fi
@@ -194,12 +223,13 @@ stage_unit() {
 
 run_sweep() { # STAGE VARIANT FROM TO [OPTION]
 	local log=$LOG/$1-$2${5:-}
-	if ! step "building the simulator ($2)" make_variant "$2" sim; then
+	if ! noted_step "building the simulator ($2)" make_variant "$2" sim; then
 		report FAILED "$1" "does not build"
 	elif "$BUILD/$2/sim" "${@:5}" --sweep "$3..$4" >"$log" 2>&1 </dev/null; then
 		report ok "$1" "$2: $(tail -n 1 "$log")"
 	else
 		cat "$log"
+		note_failure "$1: $2 ${5:-}" <"$log"
 		report FAILED "$1" "$2: $(tail -n 1 "$log")"
 	fi
 }
@@ -221,85 +251,79 @@ stage_model() {
 		report ok model "$(tail -n 1 "$log")"
 	else
 		cat "$log"
+		grep -aB 12 '^expected: ' "$log" | note_failure model || true
 		report FAILED model "$(tail -n 1 "$log")"
 	fi
 }
 
 # --- pytest
 
-# Tests at a time. Most of them wait for something. Beside the cluster runs one machine alone.
-declare -A WORKERS=([system]=5 [asan]=4 [vm]=2)
-
-run_pytest() { # STAGE NAME-IN-SUMMARY
-	say "pytest tests/$1 with $SUPERVISOR_BIN"
-	pytest_into_log "$1" "$2"
-	report_pytest "$2"
+# The error lines of each failure in a log of pytest, below the test's name.
+pytest_failures() { # LOG
+	awk '/^_+ .* _+$/ { print; lines = 0 } /^E  / && lines++ < 8' "$1" | cut -c 1-200 | head -n 100
+	grep -aE '^(FAILED|ERROR) ' "$1" || tail -n 15 "$1"
 }
 
-# Shows what it says, and keeps it in the log, with how it ended beside it.
-pytest_into_log() { # STAGE NAME
-	local status=0
-	/usr/bin/python3 -m pytest -p no:cacheprovider -ra -n "${WORKERS[$2]}" --dist loadgroup "tests/$1" \
-		"${pytest_arguments[@]}" </dev/null 2>&1 | tee "$LOG/$2" || status=$?
-	echo "$status" >"$LOG/$2.status"
-}
-
-report_pytest() { # NAME
-	local status last
-	status=$(cat "$LOG/$1.status" 2>/dev/null || echo 1)
-	last=$(tail -n 1 "$LOG/$1")
+run_pytest() { # STAGE FOLDER WORKERS MARKERS
+	local log=$LOG/$1 status=0
+	SUPERVISOR_BIN=${program:-$BUILD/supervisor} /usr/bin/python3 -m pytest -p no:cacheprovider -ra --durations=10 \
+		-n "$3" --dist loadgroup -m "$4" "tests/$2" "${pytest_arguments[@]}" </dev/null 2>&1 | tee "$log" || status=$?
+	sed -nE "s/^SKIPPED \[([0-9]+)\] [^ ]+ /\1 $1: /p" "$log" >>"$LOG/skips"
 	# 5: no test was selected. That is all right only if the user has narrowed the selection.
 	if [ "$status" -eq 0 ] || { [ "$status" -eq 5 ] && [ ${#pytest_arguments[@]} -gt 0 ]; }; then
-		report ok "$1" "$last"
+		report ok "$1" "$(tail -n 1 "$log" | sed 's/^=* //; s/ =*$//')"
 	else
-		report FAILED "$1" "$last"
-		mapfile -t -O "${#failures[@]}" failures < <(grep -aE '^(FAILED|ERROR) ' "$LOG/$1" | sed "s/^/$1: /")
+		report FAILED "$1" "$(tail -n 1 "$log" | sed 's/^=* //; s/ =*$//')"
+		{ echo "--- $1" && pytest_failures "$log"; } >>"$LOG/failures" || true
 	fi
 }
 
-# Most of these tests wait for something. So those of the real program go on behind the sanitized one's, and
-# behind the stages that only compute, until finish_system. A sanitizer's report by a process whose
-# messages nobody reads must not get lost: into files.
-stage_system() {
-	local reports=$BUILD/asan/report
-	rm -f "$reports".* "$LOG"/{asan,system}{,.status}
-	if ! step "building the sanitized program" make_variant asan supervisor; then
+# More workers than processors: most of these tests wait for something.
+stage_processes() {
+	run_pytest processes system 5 'not timed'
+}
+
+stage_timed() {
+	run_pytest timed system 3 timed
+}
+
+# A sanitizer writes its reports into files: nobody reads the messages of some processes.
+stage_asan() {
+	local reports=$BUILD/asan/report program=$BUILD/asan/supervisor
+	rm -f "$reports".*
+	if ! noted_step "building the sanitized program" make_variant asan supervisor; then
 		report FAILED asan "does not build"
-		SUPERVISOR_BIN=$BUILD/supervisor run_pytest system system
 		return
 	fi
-	SUPERVISOR_BIN=$BUILD/supervisor pytest_into_log system system >/dev/null &
-	system_pid=$!
-	disown # at_once waits for all jobs
-	HALF=$([ -n "${SOAK-}" ] || echo yes) SUPERVISOR_BIN=$BUILD/asan/supervisor \
-		ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
-		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports \
-		run_pytest system asan
+	HALF=$([ -n "${SOAK-}" ] || echo yes) ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
+		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports run_pytest asan system 4 ''
 	if compgen -G "$reports.*" >/dev/null; then
 		tail -n +1 "$reports".*
+		head -qn 15 "$reports".* | note_failure "asan: a sanitizer's report"
 		report FAILED asan "sanitizer reports: $(compgen -G "$reports.*" | tr '\n' ' ')"
 	fi
 }
 
-finish_system() {
-	[ -n "$system_pid" ] || return 0
-	say "pytest tests/system with $BUILD/supervisor, which runs meanwhile"
-	tail -n +1 -s 0.2 -f "--pid=$system_pid" "$LOG/system"
-	system_pid=''
-	report_pytest system
-}
-
-stage_vm() {
+prepare_vms() {
 	need_packages bake demo
 	# The tools of ocfs2, run on the disks of the VMs, ask it what is mounted; a bare debootstrap lacks it.
 	[ -e /etc/mtab ] || as_root ln -s ../proc/self/mounts /etc/mtab
-	SUPERVISOR_BIN=$BUILD/supervisor run_pytest vm vm
 }
+
+# tests/vm/conftest.py assigns the tests to the parts. Six VMs need all processors: no second worker.
+run_vm_part() { # PART WORKERS
+	prepare_vms
+	run_pytest "$1" vm "$2" "$1"
+}
+
+stage_story() { run_vm_part story 0; }
+stage_machines() { run_vm_part machines 2; }
+stage_cluster() { run_vm_part cluster 0; }
+stage_scenarios() { run_vm_part scenarios 0; }
 
 stage_chaos() {
 	local log=$LOG/chaos status=0
-	need_packages bake demo
-	[ -e /etc/mtab ] || as_root ln -s ../proc/self/mounts /etc/mtab
+	prepare_vms
 	/usr/bin/python3 tests/chaos/chaos.py "${chaos_arguments[@]}" </dev/null 2>&1 | tee "$log" || status=$?
 	if [ "$status" -eq 0 ]; then
 		report ok chaos "$(tail -n 1 "$log")"
@@ -331,17 +355,39 @@ soak_disks() {
 }
 
 stage_soak() {
+	local stage
 	run_sweep soak sim 1 "${SIM_SEEDS:-1000000}"
 	run_sweep soak sim 1 "${SIM_SEEDS:-1000000}" --leases
 	run_sweep soak sim 1 "${SIM_SEEDS:-300000}" --storage
-	SOAK=1 stage_system
-	finish_system
-	SOAK=1 stage_vm
+	for stage in ${GROUP[system]} ${GROUP[vm]}; do
+		SOAK=1 "stage_$stage"
+	done
 	soak_disks
 	FUZZ_SECONDS=${FUZZ_SECONDS:-1800} FUZZ_RUNS=${FUZZ_RUNS:-10000000} stage_fuzz
 }
 
 # --- fuzz
+
+run_replay() { # NAME
+	local log=$LOG/replay-$1 seeds=$BUILD/asan/seeds/$1
+	local -a folders=("$seeds")
+	rm -rf "$seeds"
+	mkdir -p "$seeds"
+	[ ! -d "tests/fuzz/corpus/$1" ] || folders+=("tests/fuzz/corpus/$1")
+	timeout --verbose 600 "$BUILD/asan/$1" "${folders[@]}" >"$log" 2>&1 </dev/null || touch "$log.failed"
+}
+
+stage_replay() {
+	local names
+	names=$(basename -as .c tests/fuzz/fuzz_*.c)
+	if ! noted_step "building the fuzz targets for replay" make_variant asan fuzz; then
+		report FAILED replay "does not build"
+		return
+	fi
+	# shellcheck disable=SC2086
+	at_once run_replay $names
+	report_programs replay "$(wc -w <<<"$names")" "$(cat "$LOG"/replay-* | grep -ac '^input: ') inputs"
+}
 
 # One target for its time. Its messages go to LOG/fuzz-NAME.
 run_fuzz() { # NAME
@@ -365,7 +411,7 @@ run_fuzz() { # NAME
 stage_fuzz() {
 	local names
 	names=$(basename -as .c tests/fuzz/fuzz_*.c)
-	if ! step "building the fuzz targets" make_variant fuzz fuzz; then
+	if ! noted_step "building the fuzz targets" make_variant fuzz fuzz; then
 		report FAILED fuzz "does not build"
 		return
 	fi
@@ -376,19 +422,27 @@ stage_fuzz() {
 
 # ---
 
+want() { # STAGE…
+	local stage
+	for stage; do
+		wanted[$stage]=yes
+	done
+}
+
+is_wanted() { # STAGE
+	[ -n "${wanted[$1]-}" ]
+}
+
+# shellcheck disable=SC2086 # lists of stages
 parse_arguments() {
-	local argument
 	while [ $# -gt 0 ]; do
-		argument=$1
-		case $argument in
-		all) stages+=(check unit system sim model fuzz vm) ;;
-		check | unit | sim | model | system | fuzz | vm | soak | analyze) stages+=("$argument") ;;
+		case $1 in
+		all | system | vm) want ${GROUP[$1]} ;;
 		chaos)
-			stages+=(chaos)
+			want chaos
 			if [[ ${2:-} == -* ]]; then
-				shift
-				chaos_arguments=("$@")
-				break
+				chaos_arguments=("${@:2}")
+				return
 			fi
 			;;
 		--)
@@ -396,31 +450,78 @@ parse_arguments() {
 			break
 			;;
 		-* | */*) break ;;
-		*) die "unknown stage '$argument'; expected check, unit, sim, model, system, fuzz, vm, chaos, soak, analyze, all" ;;
+		*)
+			[[ " $ORDER " == *" $1 "* ]] || die "unknown stage '$1'; expected all, system, vm, ${ORDER// /, }"
+			want "$1"
+			;;
 		esac
 		shift
 	done
 	pytest_arguments=("$@")
-	[ ${#stages[@]} -gt 0 ] || stages=(check unit system sim model fuzz vm)
+	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT
 }
 
-main() {
-	local stage begun start=$SECONDS took=''
-	parse_arguments "$@"
-	rm -rf "$LOG"
-	mkdir -p "$LOG"
-	for stage in "${stages[@]}"; do
-		case $stage in sim | model | fuzz) ;; *) finish_system ;; esac
+run_stages() { # STAGE…: those that are wanted and have not run yet
+	local stage begun
+	for stage; do
+		is_wanted "$stage" || continue
+		unset "wanted[$stage]"
 		say "test: $stage"
 		begun=$SECONDS
 		"stage_$stage"
-		took+="${took:+, }$stage $((SECONDS - begun))"
+		echo "$stage $((SECONDS - begun))" >>"$LOG/times"
 	done
-	finish_system
-	say "summary ($((SECONDS - start)) s: $took)"
-	printf '%s\n' "${summary[@]}"
-	if [ "$failed" -ne 0 ]; then
-		[ ${#failures[@]} -eq 0 ] || printf '%s\n' "${failures[@]}"
+}
+
+# The system tests mostly wait. Meanwhile the stages that only compute, and the builds for later stages,
+# run at the lowest priority. A build that fails here fails again in its stage, which reports it.
+compute() {
+	renice -n 19 -p "$BASHPID" >/dev/null
+	run_stages check sim model replay
+	! is_wanted unit || make_variant asan unit >/dev/null 2>&1 || true
+	! is_wanted asan || make_variant asan supervisor >/dev/null 2>&1 || true
+	! is_wanted fuzz || make_variant fuzz fuzz >/dev/null 2>&1 || true
+}
+
+start_background() {
+	set -m # a process group of its own, so that all of it can be ended
+	compute >"$LOG/background" 2>&1 </dev/null &
+	background_pid=$!
+	set +m
+	trap 'kill -- "-$background_pid" 2>/dev/null' EXIT
+	unset 'wanted[check]' 'wanted[sim]' 'wanted[model]' 'wanted[replay]'
+}
+
+finish_background() {
+	tail -n +1 -s 0.2 -f "--pid=$background_pid" "$LOG/background"
+	wait "$background_pid" || report FAILED run.sh "the stages in the background ended with exit code $?"
+	trap - EXIT
+}
+
+# A line of LOG/skips is "COUNT STAGE: REASON".
+print_skips() {
+	[ -s "$LOG/skips" ] || return 0
+	awk '{ total += $1 } END { print total " skipped:" }' "$LOG/skips"
+	awk '{ n = $1; $1 = ""; count[$0] += n } END { for (why in count) printf "%6d%s\n", count[why], why }' "$LOG/skips" |
+		sort -k 2,2 -k 1,1nr
+}
+
+main() {
+	parse_arguments "$@"
+	rm -rf "$LOG"
+	mkdir -p "$LOG"
+	if is_wanted processes; then
+		start_background
+		run_stages processes story
+		finish_background
+	fi
+	# shellcheck disable=SC2086 # a list of stages
+	run_stages $ORDER
+	say "summary ($SECONDS s: $(paste -sd , "$LOG/times" | sed 's/,/, /g'))"
+	cat "$LOG/summary"
+	print_skips
+	if grep -qE '^[^ ]+ +FAILED' "$LOG/summary"; then
+		[ ! -e "$LOG/failures" ] || cat "$LOG/failures"
 		printf '%s\n' "${c_red}some tests failed${c_off}"
 		exit 1
 	fi

@@ -11,7 +11,7 @@ dir=$1
 only=${2:-}
 # More states than any of them has need less than this; a machine with less says so.
 MEMORY_MIB=3000
-SECONDS_MAX=300
+CPU_SECONDS_MAX=300
 
 check() { # DIRECTORY MODEL EXPECTED OPTION…
 	local at=$1 model=$2 expected=$3 search=() verdict=unknown
@@ -23,7 +23,7 @@ check() { # DIRECTORY MODEL EXPECTED OPTION…
 	spin -a "$@" "$here/$model" >log 2>&1 || { cat log; return 1; }
 	gcc -O1 -w -DSAFETY -DCOLLAPSE -DVECTORSZ=2048 "-DMEMLIM=$MEMORY_MIB" "${search[@]}" \
 		-o pan pan.c
-	timeout "$SECONDS_MAX" ./pan -m20000 -w22 >>log 2>&1 || true
+	(ulimit -t "$CPU_SECONDS_MAX" && exec ./pan -m20000 -w22) >>log 2>&1 || true
 	if grep -q 'assertion violated' log; then
 		verdict=broken
 	elif grep -q 'errors: 0' log && ! grep -qE 'max search depth|out of memory|Search not completed' log

@@ -19,6 +19,10 @@ def namespace(request):
     return request.param
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "timed(why): its outcome depends on the host's speed; only ./build.sh test all runs it")
+
+
 @pytest.hookimpl(tryfirst=True)  # xdist reads the groups in the same hook
 def pytest_collection_modifyitems(items):
     together = {path for path in {item.path for item in items} if re.search(SHARES_A_FIXTURE, path.read_text(encoding="utf-8"))}

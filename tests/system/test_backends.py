@@ -65,6 +65,7 @@ def has_gate():
 
 
 pytestmark = [
+    pytest.mark.timed("real heartbeats, which a stall makes late"),
     pytest.mark.skipif(not has_gate(), reason="needs root and a cgroup2"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]

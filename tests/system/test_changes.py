@@ -108,6 +108,7 @@ def test_whoever_has_no_rights_on_his_node_is_told_nothing(shares):
 
 
 @pytest.mark.skipif(SANITIZED, reason="it is slower than the one second that it has patience for")
+@pytest.mark.timed("the service waits one second for a reader")
 def test_who_takes_nothing_has_to_begin_anew_and_others_do_not_wait_for_him(shares):
     stuck, php = Php(1002, 4096), Php(1003)
     stuck.hears("")

@@ -16,6 +16,7 @@ from test_members import keygen
 from test_web_address import shipped
 
 pytestmark = [
+    pytest.mark.timed("real leases"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]

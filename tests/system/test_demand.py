@@ -61,6 +61,7 @@ def processor_ticks(pid):
     ("udp [::1]:{port}", socket.AF_INET6, socket.SOCK_DGRAM, "::1"),
     ("unix {path}", socket.AF_UNIX, socket.SOCK_STREAM, None),
 ])  # fmt: skip
+@pytest.mark.timed("a timeout of less than a second")
 def test_the_first_client_starts_it_and_it_is_stopped_unused(namespace, echo, tmp_path, words, family, kind, host):
     port = free_port(family, kind) if host else None
     listen = words.format(port=port, path=tmp_path / "echo.sock")
@@ -79,6 +80,7 @@ def test_the_first_client_starts_it_and_it_is_stopped_unused(namespace, echo, tm
         assert "echo: stopped" not in s.messages()
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_datagram_that_waits_to_be_read_is_a_client(namespace, echo):
     """The service is slow to start: it was stopped as unused, with the question in its socket, again and again."""
     port = free_port(kind=socket.SOCK_DGRAM)
@@ -89,6 +91,7 @@ def test_a_datagram_that_waits_to_be_read_is_a_client(namespace, echo):
         assert s.status("echo")["starts"] == 1
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_client_that_stays_keeps_it_running(namespace, echo):
     port = free_port()
     services = {"echo": f"{echo}listen = tcp 127.0.0.1:{port}\nidle-stop = 100ms\n", "clock": "start = /bin/sleep 1\nrestart-delay = 1ms\n"}
@@ -124,6 +127,7 @@ def test_one_that_ends_or_crashes_comes_back_for_the_next_client(namespace, echo
             assert s.ctl("restart", "echo").returncode == 0 and s.status("echo")["state"] == "listening"
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_pool_on_demand_starts_whole_and_goes_whole(namespace, echo):
     port = free_port()
     services = {"echo": f"{echo}listen = tcp 127.0.0.1:{port}\ninstances = 3\nidle-stop = 300ms\n"}

@@ -14,6 +14,8 @@ import pytest
 from gossip_cluster import BINARY, CLUSTER, DEADLINE_S, MAGIC, NODE, SETUP, Cluster, keygen, urgent
 from supervised import SANITIZED
 
+pytestmark = pytest.mark.timed("real heartbeats, which a stall makes late")
+
 
 @pytest.fixture
 def six():

@@ -10,6 +10,9 @@ import pytest
 
 from gossip_cluster import Cluster, keygen
 
+pytestmark = pytest.mark.timed("real heartbeats, which a stall makes late")
+
+
 @pytest.fixture
 def four():
     with Cluster(4) as cluster:

@@ -6,6 +6,8 @@ import pytest
 
 from gossip_cluster import NOBODY, Cluster
 
+pytestmark = pytest.mark.timed("real leases")
+
 MOVE = 1
 
 

@@ -18,7 +18,10 @@ FLOOD = str(pathlib.Path(__file__).resolve().parents[1] / "helpers/flood.py")
 PORT = 7946
 STRANGER = 6
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+pytestmark = [
+    pytest.mark.timed("real heartbeats, which a stall makes late"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
+]
 
 
 class Namespaces(Cluster):

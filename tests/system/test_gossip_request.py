@@ -4,6 +4,8 @@ import pytest
 
 from gossip_cluster import Cluster
 
+pytestmark = pytest.mark.timed("real heartbeats, which a stall makes late")
+
 DRAIN, UNDRAIN = 2, 3
 TAKEN, REFUSED, SILENT = 1, 2, 3
 

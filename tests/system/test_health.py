@@ -242,6 +242,7 @@ CHECKED = "kind = daemon\nstart = /bin/sleep 1000000\ncheck-interval = 100ms\nch
     ("/bin/sh -c \"setsid sleep 1000 & sleep 1000 & wait\"", "no answer in 300 ms"),
     ("/bin/sh -c \"yes | head -c 300000; exit 1\"", "y"),
 ])
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_check_command_may_fail_in_any_way(command, text, where):
     checked = CHECKED.replace("60s", "300ms") if text.startswith("no answer") else CHECKED
     with supervised({"s": checked + f"check = command {command}\n"}, "log s", where) as s:
@@ -390,6 +391,7 @@ def with_notifier(more, where="process", say="READY=1 once"):
     return s
 
 
+@pytest.mark.timed("it sleeps through the timers of the service")
 def test_a_watchdog_that_is_fed_stays_calm_and_then_bites(where):
     with with_notifier("watchdog = 6s\n", where, "READY=1 WATCHDOG=1") as s:
         before = s.wait_state("s", "ready")
@@ -402,6 +404,7 @@ def test_a_watchdog_that_is_fed_stays_calm_and_then_bites(where):
         wait_for("the reason", lambda: "s: unhealthy: no WATCHDOG=1 in 6 s; again in " in s.messages())
 
 
+@pytest.mark.timed("it sleeps through the timers of the service")
 def test_a_late_supervisor_reads_before_it_judges():
     """It is kept from its work for longer than the period; the pings that came meanwhile wait in its socket."""
     with with_notifier("watchdog = 6s\n", say="READY=1 WATCHDOG=1") as s:
@@ -434,6 +437,7 @@ def test_a_service_may_set_its_own_watchdog(say, bites):
             assert s.status("s")["pid"] == before["pid"]
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_foreign_process_feeds_nobodys_watchdog():
     with with_notifier("watchdog = 500ms\n") as s:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as stranger:
@@ -442,6 +446,7 @@ def test_a_foreign_process_feeds_nobodys_watchdog():
         wait_for("the reason", lambda: "s: unhealthy: no WATCHDOG=1 in 500 ms; again in " in s.messages())
 
 
+@pytest.mark.timed("it sleeps through the timers of the service")
 def test_a_start_may_be_extended():
     with with_notifier("start-timeout = 10s\nrestart = never\n", say="EXTEND_TIMEOUT_USEC=60000000 once") as s:
         wait_for("its word", lambda: not get(s, "run/say"))
@@ -451,6 +456,7 @@ def test_a_start_may_be_extended():
         s.wait_state("s", "ready")
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_start_that_says_nothing_is_told_so():
     with with_notifier("start-timeout = 500ms\nrestart = never\n", say="STATUS=thinking once") as s:
         s.wait_state("s", "failed")

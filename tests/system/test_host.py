@@ -92,6 +92,7 @@ def is_back(on, name):
 
 
 @needs_root
+@pytest.mark.timed("real heartbeats, which a stall makes late")
 def test_spare_is_on_while_no_other_web_node_is(host):
     with cluster_of(host) as cluster:
         start(cluster, host, "web1", "data1", "host1")
@@ -135,6 +136,7 @@ def test_spare_is_on_while_no_other_web_node_is(host):
 
 
 @needs_root
+@pytest.mark.timed("real heartbeats, which a stall makes late")
 def test_host_that_has_heard_nobody_yet_starts_nothing(host):
     """It comes up before the others: to know of nobody is not to know that nobody is there."""
     with cluster_of(host) as cluster:
@@ -154,6 +156,7 @@ def run_vm(tmp_path, name):
     return subprocess.Popen([BINARY, "worker", "vm", name], env={"SUPERVISOR_CONFIG": str(tmp_path)}, stderr=subprocess.PIPE, text=True)
 
 
+@pytest.mark.timed("real heartbeats, which a stall makes late")
 def test_machine_that_does_not_listen_is_told_again(host, tmp_path):
     (tmp_path / "vm").mkdir()
     (tmp_path / "vm/x").write_text(host.file(deaf=1))
@@ -167,6 +170,7 @@ def test_machine_that_does_not_listen_is_told_again(host, tmp_path):
     assert host.lines()[1:] == ["did not listen", "off in order"]
 
 
+@pytest.mark.timed("real heartbeats, which a stall makes late")
 def test_machine_ends_with_its_worker(host, tmp_path):
     (tmp_path / "vm").mkdir()
     (tmp_path / "vm/x").write_text(host.file())

@@ -10,8 +10,10 @@ import pytest
 from lease_cluster import LeaseCluster
 from supervised import SANITIZED, wait_for
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED,
-                                reason="only root makes network namespaces; times hold for the product only")
+pytestmark = [
+    pytest.mark.timed("real leases"),
+    pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="only root makes network namespaces; times hold for the product only"),
+]
 
 NODES = {"data1": "data", "web1": "web", "web2": "web"}
 LEASE = {"web": ("web", "web1")}

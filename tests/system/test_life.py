@@ -5,6 +5,8 @@ import signal
 import subprocess
 import time
 
+import pytest
+
 from supervised import BINARY, Supervised, wait_for
 
 SLEEPER = "kind = daemon\nstart = /bin/sleep 1000000\n"
@@ -92,6 +94,7 @@ def test_a_hung_start_ends_by_its_deadline_and_says_so(namespace):
         assert s.status("hung")["why"] == "not ready in 200 ms: still running"
 
 
+@pytest.mark.timed("it loads the processors")
 def test_many_that_start_on_one_processor_are_not_blamed_for_waiting_for_it(namespace):
     """Else all would be ended together, and begin anew together, for ever. One that only goes round in circles is ended all the same."""
     def busy(until, timeout):

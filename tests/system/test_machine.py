@@ -59,6 +59,7 @@ def hasten(s, milliseconds):
 
 
 @pytest.mark.parametrize("words, code", [(["poweroff"], 3), (["reboot"], 133)])
+@pytest.mark.timed("it judges how long the shutdown takes")
 def test_the_one_deadline_of_shutdown_ends_what_has_none_of_its_own(namespace, words, code):
     with hasten(Supervised({"slow": UNDOING}, "slow", namespace), 1500) as s:
         s.wait_state("slow", "ready")
@@ -91,6 +92,7 @@ def in_namespace_of(pid):
     return found
 
 
+@pytest.mark.timed("it judges how long the shutdown takes")
 def test_strays_in_a_container_are_told_to_end_and_then_killed(tmp_path):
     """One says farewell on TERM, one ignores it: what neither a service's cgroup nor its stop would have met."""
     farewell = tmp_path / "farewell"

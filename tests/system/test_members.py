@@ -20,6 +20,7 @@ ROLES = {"data1": "data", "data2": "data", "web1": "web"}
 
 # The sandbox has a user of its own, and nothing in it for a dynamic loader or a sanitizer.
 pytestmark = [
+    pytest.mark.timed("real heartbeats, which a stall makes late"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root starts processes of other users"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]

@@ -73,6 +73,7 @@ def ready(cluster):
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_leases_are_shown_moved_and_drained(five):
     seen = leases(five, "data1")["web"]
     assert seen["holder"] == "web1" and seen["prefer"] == "web1" and not seen["held"]
@@ -118,6 +119,7 @@ def connect(cluster, client, server, port):
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_a_node_is_drained_when_nobody_is_connected_and_its_vote_counts_no_more():
     """Each `drain` by itself left a majority alive: an operator who took its word three times had switched off the quorum. And
     a PHP node was said to be free while its pages still ran."""
@@ -153,6 +155,7 @@ def test_a_node_is_drained_when_nobody_is_connected_and_its_vote_counts_no_more(
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_conditions_come_and_go_with_members_and_are_explained(five):
     data1 = five.nodes["data1"].supervised
     assert data1.state("lonely") == "waiting" and data1.state("quorate") == "ready"
@@ -192,6 +195,7 @@ def test_conditions_come_and_go_with_members_and_are_explained(five):
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_fence_is_shown_and_confirmed_with_care(five):
     fence = json.loads(call(five, "data1", "fence", "--json")[1])
     assert fence["peer"] == "data2" and fence["quorum"] and set(fence["voters"]) == set(NODES)
@@ -210,6 +214,7 @@ def test_fence_is_shown_and_confirmed_with_care(five):
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_frozen_storage_is_explained_and_goes_on_by_an_operators_word():
     with Pair() as pair:
         pair.start()
@@ -234,6 +239,7 @@ def test_frozen_storage_is_explained_and_goes_on_by_an_operators_word():
 
 
 @real_cluster
+@pytest.mark.timed("real leases")
 def test_a_disk_that_is_behind_is_used_by_an_operators_word_who_is_told_so():
     """However much else there is to say."""
     with Pair() as pair:

@@ -275,6 +275,7 @@ def test_what_hides_even_its_environment_ends_with_us(kind):
 
 @pytest.mark.skipif(SANITIZED, reason="a storm for all tests that run meanwhile: the product's is enough")
 @pytest.mark.parametrize("kind", [NONE, CGROUP2])
+@pytest.mark.timed("a storm, which also starves other tests")
 def test_a_fork_bomb_is_ended_by_a_stop(process, kind, namespace):
     """Without pids-max: only its user's own limit keeps the machine of this test alive."""
     services = {"bomb": f"start = {process} bomb\nuser = {BOMBER}\nlimit-nproc = 60\nstop-timeout = 300ms\n"

@@ -556,6 +556,7 @@ def test_stop_while_its_main_process_is_not_known_yet(namespace):
         assert s.state("robot") == "down" and s.get("run/asked") == "yes"
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_stop_of_one_that_ignores_it_while_its_main_process_is_not_known_yet(namespace):
     with Robot(PID_FILE + "stop-timeout = 500ms\n", namespace,
                [background("signal.signal(signal.SIGTERM, signal.SIG_IGN)")]) as s:
@@ -565,6 +566,7 @@ def test_stop_of_one_that_ignores_it_while_its_main_process_is_not_known_yet(nam
         assert s.state("robot") == "down"
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_timeout_names_the_file(namespace):
     with Robot(PID_FILE + "restart = never\nstart-timeout = 500ms\n", namespace, [background("pass")]) as s:
         why = s.wait_state("robot", "failed")["why"]
@@ -771,6 +773,7 @@ def test_without_cgroups_stop_while_its_main_process_is_not_known_yet(namespace)
 
 
 @pytest.mark.skipif(SANITIZED, reason="the gossip's sandbox holds for the product only")
+@pytest.mark.timed("real heartbeats, which a stall makes late")
 def test_siblings_see_that_a_node_is_not_ready_while_a_service_of_it_reloads():
     with contextlib.ExitStack() as stack:
         three = Three(stack)

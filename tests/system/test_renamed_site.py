@@ -1,6 +1,10 @@
 """A customer changes the domain, and the operator renames the section: the site was empty, without a warning."""
 
+import pytest
+
 from test_settings import sites  # noqa: F401
+
+pytestmark = pytest.mark.timed("real leases")
 
 
 def test_apply_warns_before_it_asks(sites):  # noqa: F811

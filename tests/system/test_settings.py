@@ -16,6 +16,7 @@ from lease_cluster import LeaseCluster
 from supervised import SANITIZED, TOP, wait_for
 
 pytestmark = [
+    pytest.mark.timed("real leases"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]

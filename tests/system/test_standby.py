@@ -15,6 +15,7 @@ from lease_cluster import LeaseCluster
 from supervised import SANITIZED, free_port, wait_for
 
 pytestmark = [
+    pytest.mark.timed("real leases"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
     pytest.mark.skipif(SANITIZED, reason="times hold for the product only"),
 ]

@@ -21,7 +21,10 @@ import pytest
 from supervised import BINARY, SANITIZED, TOP, Supervised, wait_for
 from test_life import SLEEPER
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [
+    pytest.mark.timed("storms, which also starve other tests"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="needs root"),
+]
 
 BOMBER = 100000 + os.getpid()  # a user of the fork bomb's own, so that their number is bounded
 LONG_S = 240

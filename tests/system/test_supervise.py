@@ -290,6 +290,7 @@ def test_what_was_done_is_undone_even_after_a_shortage():
             assert file.read() == "undone\n"
 
 
+@pytest.mark.timed("a timeout of less than a second")
 def test_a_shortage_that_does_not_end_is_given_up_at_the_deadline():
     services = {"mount": "kind = oneshot\nstart = /bin/true\nstop = /bin/true\nstop-timeout = 500ms\n"}
     with Supervised(services, "mount") as s:

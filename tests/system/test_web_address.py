@@ -21,6 +21,7 @@ from lease_cluster import LeaseCluster
 from supervised import BINARY, DEADLINE_S, SANITIZED, Hung, shipped_service, wait_for
 
 pytestmark = [
+    pytest.mark.timed("real leases"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces"),
     pytest.mark.skipif(SANITIZED, reason="holds for the product only"),
 ]

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include <sched.h>
 
 #include "services/dlm/kernel.c"
@@ -60,7 +62,7 @@ static void test_flood(void **state)
 	(void)state;
 
 	if (unshare(CLONE_NEWNET) < 0)
-		skip();
+		skip_because("needs a network namespace");
 	const int fd = kernel_event_open();
 	const int kernel = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_KOBJECT_UEVENT);
 	memset(other, 'x', sizeof(other));

@@ -13,6 +13,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include "src/kernel/bpf.h"
 #include "src/kernel/ingress_filter.h"
 
@@ -89,7 +91,7 @@ static void who_comes_in(void **state)
 	inet_pton(AF_INET, "10.77.0.101", &address.address.address);
 	int old_only = bpf_load(BPF_PROG_TYPE_XDP, BPF_XDP, insn, door_without_new(&address, insn));
 	if (old_only < 0 && (errno == EPERM || errno == ENOSYS))
-		skip();
+		skip_because("needs to load BPF programs");
 	int answers_only = bpf_load(BPF_PROG_TYPE_XDP, BPF_XDP, insn, door_without_requests(insn));
 	assert_true(old_only >= 0 && answers_only >= 0);
 	for (size_t i = 0; i < sizeof(packets) / sizeof(packets[0]); i++) {

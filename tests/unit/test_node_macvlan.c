@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <linux/if_ether.h>
@@ -103,7 +105,7 @@ static void one_that_is_deaf_still_speaks(void **state)
 
 	(void)state;
 	if (!lay(&wire))
-		skip();
+		skip_because("needs a network namespace with macvlan");
 	for (int round = 0; round < 2; round++) {
 		assert_true(
 			passes(wire.far_fd, &wire.far, service_mac, wire.service_fd, PATIENCE_MS));

@@ -2,6 +2,7 @@
  * it: what it tries works without the bar, and fails with it. */
 #include "deny.h"
 #include "hostile_run.h"
+#include "skip.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -267,7 +268,7 @@ static void test_private_users(void **state)
 {
 	(void)state;
 	if (!user_namespaces_are_to_be_had())
-		skip();
+		skip_because("this kernel gives no user namespace here");
 	struct service_def service = confined_service();
 	EXPECT(&service, "owner:/ status:Uid", "0 owner:/: done\nUid:\t4242\t4242\t4242\t4242\n");
 	service.cage.on = ON(USERS);

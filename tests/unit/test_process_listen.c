@@ -19,6 +19,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include "src/base/socket.h"
 #include "src/process/listen.h"
 #include "tests/unit/own_network.h"
@@ -163,7 +165,7 @@ static void test_strangers_are_not_let_in(void **state)
 {
 	(void)state;
 	if (!may_filter())
-		skip();
+		skip_because("needs root and socket filters");
 	struct in_addr friends[2];
 	inet_pton(AF_INET, "127.0.0.7", &friends[0]);
 	inet_pton(AF_INET, "127.0.0.8", &friends[1]);
@@ -216,7 +218,7 @@ static void test_root_of_this_machine_may_be_let_in(void **state)
 {
 	(void)state;
 	if (geteuid() != 0 || !may_filter())
-		skip();
+		skip_because("needs root and socket filters");
 	struct in_addr friend = {htonl(INADDR_LOOPBACK + 6)};
 	for (int root = 0; root <= 1; root++) {
 		struct service_def owner = {.name = "x",

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -345,7 +347,7 @@ static void test_files_that_an_earlier_release_moved_in_get_their_owner(void **s
 
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	mkdir("data/mixed", 0755);
 	mkdir("data/.filling/mixed", 0755);
 	mkdir("data/.filling/mixed/new", 0755);

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -76,7 +78,7 @@ static void gives_all_that_was_the_old_users(void **state)
 	struct stat st;
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("a", S_IFDIR | 0775, OLD, WEB);
 	make("a/.sessions", S_IFDIR | 0700, OLD, WEB);
 	make("a/.sessions/sess_1", S_IFREG | 0600, OLD, OLD);
@@ -111,7 +113,7 @@ static void is_not_held_up_by_what_a_page_has_made(void **state)
 {
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("e", S_IFDIR | 0750, OLD, WEB);
 	make("e/.sessions", S_IFDIR | 0700, OLD, WEB);
 	int fd = open("e", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -132,7 +134,7 @@ static void goes_on_where_it_was_interrupted(void **state)
 {
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("b", S_IFDIR | 0750, NEW, WEB);
 	make("b/.sessions", S_IFDIR | 0700, OLD, WEB);
 	make("b/done", S_IFREG | 0644, NEW, NEW);
@@ -149,7 +151,7 @@ static void closes_a_share_to_the_others(void **state)
 {
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("c", S_IFDIR | 0715, OLD, OLD);
 	assert_int_equal(chmod("c", 02715), 0);
 	make("c/.sessions", S_IFDIR | 0700, OLD, WEB);
@@ -174,7 +176,7 @@ static void gives_away_no_file_that_the_site_swaps_in(void **state)
 {
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("f", S_IFDIR | 0750, OLD, WEB);
 	make("f/.sessions", S_IFDIR | 0700, OLD, WEB);
 	make("f/.sessions/roots", S_IFREG | 0600, 0, 0);
@@ -190,7 +192,7 @@ static void takes_no_system_user_for_the_old_one(void **state)
 {
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	make("neighbour", S_IFDIR | 0750, OLD, WEB);
 	make("neighbour/page", S_IFREG | 0644, OLD, OLD);
 	make("g", S_IFDIR | 0750, OLD, WEB);
@@ -211,7 +213,7 @@ static void follows_a_change_that_interrupts_another(void **state)
 	static const uid_t users[] = {OLD, 1003};
 	(void)state;
 	if (geteuid() != 0)
-		skip();
+		skip_because("needs root");
 	for (size_t i = 0; i < 2; i++) {
 		make("h", S_IFDIR | 0750, NEW, WEB);
 		make("h/.sessions", S_IFDIR | 0700, OLD, WEB);

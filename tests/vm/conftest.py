@@ -1,7 +1,10 @@
-"""One cluster for the whole session. Its tests are run in the order of their files' names: the last ones power it off.
-Those that have a machine of their own run beside them, where pytest has a second worker.
+"""The tests on virtual machines are in four parts, which tests/run.sh runs one after the other. Each test gets its part as a marker.
+
+The tests of `cluster` share one cluster, in the order of their files' names: the last ones power it off. After a failure the next test gets
+a new cluster, so that one failure does not cause others.
 """
 
+import contextlib
 import os
 import shutil
 import sys
@@ -13,56 +16,80 @@ pytest.register_assert_rewrite("nodes", "lone", "disks")
 import lone  # noqa: E402
 import nodes  # noqa: E402
 
-# An NFS server forgets a client that is silent for that long: longer than any test waits, so that none passes for that.
-OPTIONS = "nfs-lease = 3m"
-if "SOAK" not in os.environ:
-    # Seven emulated machines on a small host stall, and take seconds to start a program. With the default times, which soak and the chaos suite
-    # keep, they would take each other's addresses away in the middle of a test.
-    OPTIONS += "\nlease = 2s"
-    os.environ.setdefault("DEMO_FAILBACK", "6s")  # three times the lease at least
-    os.environ.setdefault("DEMO_HOLD", "15s")
-os.environ.setdefault("DEMO_OPTIONS", OPTIONS)
-
+PARTS = {
+    "story": "the one story of ./build.sh test",
+    "cluster": "shares six machines with other tests",
+    "scenarios": "has six machines of its own, with the shipped timers",
+    "machines": "needs an image or a single machine",
+}
 REPORTS_MAX = 2  # of a session: the first failures are the ones to read
+RENEWALS_MAX = 5  # a new cluster takes a minute or two, and a broken product fails in each one
 
 running = []  # the cluster, from before it starts
 reports = []
+failures = []  # the tests that failed on the running cluster
+renewals = []  # the tests after which a cluster was replaced
 
 
 @pytest.fixture(scope="session")
 def cluster():
     directory = os.path.join(nodes.BUILD, "vm-test")
     made = nodes.Cluster(directory)
+    timers = nodes.SHIPPED_TIMERS if "SOAK" in os.environ else nodes.longer_timers(lease_s=2, hold_s=15)
+    made.environment = {**timers, "DEMO_PROGRAMS": "/usr/sbin/mke2fs"}  # of b.example: test_3_sandbox.py
     made.reset()
     os.makedirs(directory, exist_ok=True)
     made.make_site()
     shutil.copy(lone.trouble_program(directory), made.site)  # no share: beside them in the data machines' image
     running.append(made)
-    os.environ["DEMO_PROGRAMS"] = "/usr/sbin/mke2fs"  # of b.example: test_3_sandbox.py
     try:
         made.up()
         made.wait_home()
         yield made
     finally:
-        keep_consoles(made)
+        keep_consoles(made, os.path.join(directory, *failures[:1]))
         running.clear()
+        failures.clear()
         made.reset()
 
 
-def keep_consoles(made):
+def keep_consoles(made, directory):
+    os.makedirs(directory, exist_ok=True)
     for node in nodes.NODES:
         for suffix in ("", ".old"):
             path = made.state.in_run(f"{node}.console{suffix}")
             if os.path.exists(path):
-                shutil.copy(path, os.path.join(made.directory, f"{node}.console{suffix}"))
+                shutil.copy(path, os.path.join(directory, f"{node}.console{suffix}"))
 
 
-@pytest.hookimpl(tryfirst=True)  # xdist reads the groups in the same hook
+def pytest_configure(config):
+    for part, meaning in PARTS.items():
+        config.addinivalue_line("markers", f"{part}: {meaning}")
+
+
+def part_of(item):
+    if item.path.name == "test_story.py":
+        return "story"
+    if "cluster" in item.fixturenames:
+        return "cluster"
+    return "scenarios" if hasattr(item.module, "own_machines") else "machines"
+
+
+@pytest.hookimpl(tryfirst=True)  # -m and xdist read the markers in the same hook
 def pytest_collection_modifyitems(items):
     for item in items:
-        group = "cluster" if "cluster" in item.fixturenames else item.path.name
-        item.add_marker(pytest.mark.xdist_group(group))
-    items.sort(key=lambda item: "cluster" not in item.fixturenames)
+        item.add_marker(part_of(item))
+        item.add_marker(pytest.mark.xdist_group("cluster" if part_of(item) == "cluster" else item.path.name))
+    items.sort(key=lambda item: part_of(item) != "cluster")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    """Ends the cluster after a failure, and all fixtures that are built on it. pytest has no public call for that."""
+    if failures and len(renewals) < RENEWALS_MAX:
+        renewals.append(failures[0])
+        with contextlib.suppress(Exception, pytest.fail.Exception):  # a fixture may fail to clean up a broken cluster
+            item.session._setupstate.teardown_exact(None)
 
 
 @pytest.fixture
@@ -85,3 +112,5 @@ def pytest_runtest_makereport(item, call):
     if report.failed and running and len(reports) < REPORTS_MAX:
         reports.append(item.name)
         report.sections.append(("the machines", running[0].describe()))
+    if report.failed and running and part_of(item) == "cluster":
+        failures.append(item.originalname)

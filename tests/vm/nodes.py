@@ -45,6 +45,15 @@ UP_S = 2400  # to bake the images too. The demo has a deadline of its own for th
 FIRMWARE_S = 3
 NICE = 5
 
+# The cluster's timers, as the demo's environment. An NFS server forgets a silent client after nfs-lease: that is longer than any test
+# waits, so that no test passes because of it.
+SHIPPED_TIMERS = {"DEMO_OPTIONS": "nfs-lease = 3m"}
+
+
+def longer_timers(lease_s, hold_s):
+    """Emulated machines on a small host stall. With the shipped timers they may take each other's addresses in the middle of a test."""
+    return {"DEMO_OPTIONS": f"{SHIPPED_TIMERS['DEMO_OPTIONS']}\nlease = {lease_s}s", "DEMO_FAILBACK": f"{3 * lease_s}s", "DEMO_HOLD": f"{hold_s}s"}
+
 
 def of_role(role):
     return [name for name in NODES if name.startswith(role)]
@@ -94,9 +103,10 @@ def qmp_events(machines, name):
 
 
 @contextlib.contextmanager
-def own_machines(name):
+def own_machines(name, timers=None):
     """Six machines for one test alone; what they said last is printed if it fails."""
     cluster = Cluster(os.path.join(BUILD, f"vm-test-{name}"))
+    cluster.environment = timers or SHIPPED_TIMERS
     cluster.reset()
     try:
         yield cluster
@@ -115,6 +125,7 @@ class Cluster:
         self.site = os.path.join(directory, "site")
         self.port = None
         self.database = False
+        self.environment = {}  # of the demo; the process's own environment overrides it
         self.promises = ([], {})  # what clients were promised, and of which share each of them is: tests/chaos/clients.py
 
     # --- the demo's own commands
@@ -125,7 +136,7 @@ class Cluster:
 
     def demo(self, *words, code=0, timeout=400):
         """./build.sh demo WORDS. code=None: any."""
-        done = subprocess.run([*self.command(words), "--state", self.state.path, *words],
+        done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env={**self.environment, **os.environ},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
         if code is not None:
             assert done.returncode == code, f"demo {' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}"

@@ -4,8 +4,6 @@ import os
 import sys
 import time
 
-import pytest
-
 from nodes import TOP, wait_for
 from reader import Reader
 
@@ -18,7 +16,6 @@ PATIENCE_S = 20  # of a browser that was being answered by a web machine when it
 ONE_BY_ONE = ("data1", "php1", "web1")
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="minutes: ./build.sh test soak")
 def test_a_wiki_is_written_and_read_while_machines_die(cluster, measured, tmp_path):
     """data1, then php1, then web1: each is switched on again before the next one dies."""
     pack(tmp_path / "wiki.tar.gz")

@@ -1,6 +1,5 @@
 """A machine dies, or is stopped in order: the others say so, go on, and take it back."""
 
-import os
 import time
 
 import pytest
@@ -158,7 +157,6 @@ def read_from_server(cluster, first, end):
     return cluster.asked("php1", "READ") - before
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="a minute: ./build.sh test soak")
 def test_a_full_cache_gives_up_what_was_used_longest_ago_and_not_what_is_in_use(cluster):
     hot, files = 4, 62  # of a megabyte each; the cache disk has 64
     cluster.fcgi("php2", "cached.php", do="make", **{"from": 0, "to": files})

@@ -14,8 +14,6 @@ import faults
 from nodes import DEADLINE_S, SHARES, TOP, agent, of_role, qmp_events, recipe, wait_for
 from test_4_nfs import assert_kept, keep_through
 
-# Seen by the simulator in each run of the tests.
-only_in_soak = pytest.mark.skipif("SOAK" not in os.environ, reason="half a minute each: ./build.sh test soak")
 BLOCK_BYTES = 4096  # of the filesystem
 WATCHDOG_S = 30 if recipe.STRICT_READS else 10  # with strict reads both must have the same
 
@@ -111,7 +109,6 @@ def test_of_two_that_lose_each_other_one_goes_on_and_the_other_is_reset(cluster)
     assert "its old life's locks are released" in cluster.do(alone, "log", "dlm")
 
 
-@only_in_soak  # test_the_last_survivor_… begins so, too
 @pytest.mark.parametrize("victim, survivor", [("data1", "data2"), ("data2", "data1")])
 def test_what_was_acknowledged_survives_a_data_machines_power_cut_and_the_other_goes_on(cluster, victim, survivor):
     before = visits(cluster)
@@ -122,7 +119,6 @@ def test_what_was_acknowledged_survives_a_data_machines_power_cut_and_the_other_
     whole_again(cluster, before)
 
 
-@only_in_soak
 def test_a_machine_that_stood_still_and_lost_is_reset_when_it_goes_on(cluster):
     """And who holds a lock of a share that it served keeps it."""
     before = visits(cluster)
@@ -140,7 +136,6 @@ def test_a_machine_that_stood_still_and_lost_is_reset_when_it_goes_on(cluster):
     whole_again(cluster, before)
 
 
-@only_in_soak
 def test_a_data_machine_cut_off_from_all_is_reset_and_comes_back(cluster):
     before = visits(cluster)
     cluster.demo("cut", "data1")
@@ -193,7 +188,6 @@ def reboot(cluster, node):
         cluster.ctl(node, "reboot")
 
 
-@only_in_soak
 def test_a_filesystem_with_an_error_in_it_is_written_to_by_the_other_machine_until_it_is_repaired(cluster):
     """The steps are those of docs/OPERATE.md, "Repair the filesystem"."""
     assert makes_directory(cluster, 77)
@@ -295,7 +289,6 @@ def test_a_full_filesystem_takes_writes_again_as_soon_as_files_in_many_pieces_ar
             cluster.fcgi("php2", "fill.php", share=share, do="free")
 
 
-@only_in_soak
 def test_the_watchdog_resets_a_data_machine_whose_process_1_is_frozen_and_the_other_goes_on(cluster, measured):
     """Until then its file server and its gossip go on without it."""
     before = visits(cluster)
@@ -312,7 +305,6 @@ def test_the_watchdog_resets_a_data_machine_whose_process_1_is_frozen_and_the_ot
     whole_again(cluster, before)
 
 
-@only_in_soak
 def test_one_that_comes_back_alone_after_a_loss_of_power_waits_for_an_operators_word(cluster):
     before = visits(cluster)
     faults.cut_power(cluster, "data1", "data2")
@@ -329,7 +321,6 @@ def test_one_that_comes_back_alone_after_a_loss_of_power_waits_for_an_operators_
     whole_again(cluster, before)
 
 
-@only_in_soak
 def test_a_disk_that_an_operator_has_given_up_never_serves_again_by_itself(cluster):
     """data2 was switched off in order; data1 went on without it, and is lost. So data2 goes on with what it has, by an operator's word.
     Then somebody switches data1 on, with its old disk."""

@@ -1,7 +1,6 @@
 """The web address and the PHP nodes behind it, while machines and programs die, hang and leave: what a visitor sees."""
 
 import concurrent.futures
-import os
 import signal
 import socket
 import threading
@@ -184,7 +183,6 @@ def test_the_spare_takes_the_web_address(cluster, measured, fault):
     assert cluster.page("/who.php")["web"] == "web1"
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="half a minute: ./build.sh test soak")
 def test_a_switch_port_that_was_deaf_at_the_takeover_learns_of_it_later(cluster, measured):
     """As one that has just come up. It hears none of the first announcements."""
     wait_for("one holder", lambda: len(holders(cluster)) == 1)

@@ -42,8 +42,6 @@ FILES = {"cluster.conf": CLUSTER, "node.conf": f"name = lone\nsecret-key = {SECR
 def profile(services, *more):
     return {**FILES, "profiles/web.profile": "\n".join([MODULES, f"services = {services}", *more, ""])}
 
-only_in_soak = pytest.mark.skipif("SOAK" not in os.environ, reason="they all follow one path after that: ./build.sh test soak")
-
 
 @pytest.fixture(scope="module")
 def image():
@@ -184,7 +182,6 @@ def test_a_frozen_process_1_is_reset(watched):
     watched.wait_ready()
 
 
-@only_in_soak
 def test_a_watchdog_that_nobody_can_stop_is_fed_on_where_the_profile_has_none(lone):
     """The image's profile has one, the config disk brings another profile. A driver with `nowayout` lets nobody stop it."""
     lone.power_on(profile("log network gossip agent"), "i6300esb.nowayout=1", "-- --profile=web")
@@ -232,7 +229,6 @@ DISKS = {  # QEMU's devices
 }
 
 
-@only_in_soak
 @pytest.mark.parametrize("kind", DISKS)
 def test_a_config_disk_of_any_kind_is_found_and_links_on_it_are_followed(lone, kind):
     """As `tar` packs a folder in which one cluster.conf stands for several, and a service has two names."""

@@ -14,8 +14,6 @@ from blog import Blogger  # noqa: E402
 from forum import Member  # noqa: E402
 from wiki import picture  # noqa: E402
 
-pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
-
 PATIENCE_S = 600  # an installer makes all tables in one page
 
 

@@ -8,8 +8,6 @@ import pytest
 
 from nodes import own_machines, wait_for
 
-pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
-
 COUNT = 60
 FILES = {"from": 0, "to": COUNT}
 

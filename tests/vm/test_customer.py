@@ -28,10 +28,8 @@ PAGES = {
     "order.php": "<?php echo json_encode(mail('ann@x.example', 'Order ' . (int)$_GET['number'], 'Twelve boxes'));",
 }
 
-pytestmark = [
-    pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak"),
-    pytest.mark.skipif(not all(map(shutil.which, ("pebble", "sftp", "openssl"))), reason="pebble, openssh-client or openssl is not installed"),
-]
+pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("pebble", "sftp", "openssl"))),
+                                reason="pebble, openssh-client or openssl is not installed")
 
 
 def pass_on(source, target):

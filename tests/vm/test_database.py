@@ -1,11 +1,8 @@
 """The sites' databases: what a page was told is written stays written, whatever becomes of the machine that runs the server."""
 
 import http.client
-import os
 import threading
 import time
-
-import pytest
 
 from nodes import own_machines, wait_for
 
@@ -75,7 +72,6 @@ def survives(cluster, measured):
     assert {word for writer in writers for word, _, _ in writer.written} <= there_now
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 def test_a_database_survives_its_machine(measured):
     with own_machines("database") as cluster:
         cluster.make_site()

@@ -3,8 +3,6 @@
 import json
 import os
 
-import pytest
-
 from nodes import of_role, own_machines, recipe
 from test_5_storage import wait_for_pair
 
@@ -15,7 +13,6 @@ def total_mib(cluster):
     return json.loads(cluster.get("/fill.php?do=look")[1])["total"] >> 20
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 def test_the_filesystem_grows_into_larger_disks():
     with own_machines("larger") as cluster:
         cluster.make_site()

@@ -4,12 +4,8 @@ import contextlib
 import json
 import os
 
-import pytest
-
 from nodes import own_machines, wait_for
 from test_customer import OUTSIDE, PAGES, World, kind, ordered
-
-pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 
 
 def test_a_certificate_is_shown_and_an_hourly_limit_outlasts_a_power_cut(tmp_path):

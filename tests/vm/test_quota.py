@@ -9,8 +9,6 @@ import pytest
 
 from nodes import CommandFailed, own_machines, wait_for
 
-pytestmark = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
-
 MIB = 1 << 20
 SHOP = "\n[share shop.example]\naddress = nfs-a\nuser = {}\nquota = 10M\n"
 BLOG = "\n[share {}]\naddress = nfs-b\nuser = 1004\nquota = 2M\n"

@@ -6,8 +6,6 @@ import ssl
 import threading
 import time
 
-import pytest
-
 from nodes import own_machines, recipe, wait_for
 
 SITE = f"""
@@ -118,7 +116,6 @@ def comes_changes_and_goes(cluster, before, measured):
     wait_for("its return, as it was", lambda: says(cluster, "/ticked.txt") == "ticked")
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
     with own_machines("sites") as cluster:
         cluster.make_site(b=PAGES)

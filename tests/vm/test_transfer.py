@@ -8,8 +8,6 @@ import sys
 import threading
 import time
 
-import pytest
-
 from nodes import TOP, own_machines, recipe, wait_for
 
 sys.path.append(os.path.join(TOP, "tests", "system"))
@@ -116,7 +114,6 @@ def web_node(cluster):
     return next(node for node in ("web1", "web2") if cluster.service(node, "address@web")["state"] == "ready")
 
 
-@pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 def test_uploads_survive_the_machines_that_they_pass(tmp_path, measured):
     with own_machines("transfer") as cluster:
         cluster.make_site()
