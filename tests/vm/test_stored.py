@@ -2,9 +2,12 @@
 powered off in order; another one is made by `tar --zstd -cf … cluster disks` in such a directory, without the disks of the cache."""
 
 import contextlib
+import hashlib
+import http.client
 import json
 import os
 import re
+import ssl
 import struct
 import subprocess
 import urllib.parse
@@ -12,7 +15,7 @@ import urllib.parse
 import pytest
 
 import disks
-from nodes import DEMO, SHARES, TOP, of_role, own_machines, wait_for
+from nodes import DEADLINE_S, DEMO, SHARES, TOP, of_role, own_machines, recipe, wait_for
 
 BY = "stored-by-c5f861e\n"
 soak = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
@@ -114,8 +117,21 @@ def test_what_the_first_release_stored_is_all_there():
         links_lead_where_they_did(cluster)
 
 
+def response_headers(cluster):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", cluster.port, timeout=DEADLINE_S)) as connection:
+        connection.request("GET", "/note.txt", headers={"Host": "a.example"})
+        return connection.getresponse().headers
+
+
+def fingerprint(cluster):
+    """SHA-256 of the certificate of a.example, the first site."""
+    pem = ssl.get_server_certificate(("127.0.0.1", cluster.port + recipe.HTTPS_ABOVE), timeout=DEADLINE_S)
+    return hashlib.sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()
+
+
 @soak
-def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converted():
+def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converted(monkeypatch):
+    monkeypatch.setenv("DEMO_OPTIONS", "")  # a changed file on the config disks would replace the applied settings
     with unpacked(2) as cluster:
         def sql(statement):
             return cluster.get("/sql.php?" + urllib.parse.urlencode({"q": statement}))[1].split()
@@ -125,6 +141,9 @@ def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converte
         for share in SHARES:
             assert cluster.get("/note.txt", share)[1].strip() == "stored-by-203ad2c"
         assert cluster.get("/current/v.txt")[1].strip() == "release-7"
+        wait_for("the applied header", lambda: response_headers(cluster)["X-Stored"] == "203ad2c")
+        wait_for("the stored certificate", lambda: fingerprint(cluster).startswith("30e9d878"))
+        wait_for("the quota", lambda: [site["bytes_limit"] for site in json.loads(cluster.do("data1", "quota", "--json"))] == [20 << 20])
         wait_for("the rows", lambda: sql("SELECT COUNT(*), SUM(id) FROM orders") == ["500", "125250"])
         assert sql("SELECT DATABASE()") == ["a.example"]
         engine = "SELECT engine FROM information_schema.tables WHERE table_name = 'old'"
