@@ -18,7 +18,6 @@ import disks
 from nodes import DEADLINE_S, DEMO, SHARES, TOP, of_role, own_machines, recipe, wait_for
 
 BY = "stored-by-c5f861e\n"
-soak = pytest.mark.skipif("SOAK" not in os.environ, reason="machines of its own, minutes: ./build.sh test soak")
 SYNCHRONISED = re.compile(r"will sync (\d+) KB")
 
 
@@ -80,7 +79,6 @@ def is_limited(cluster):
     assert json.loads(cluster.get("/fill.php?do=try")[1])["kept"] is True
 
 
-@soak
 @pytest.mark.parametrize("left", [False, True], ids=["", "after a power cut in the middle"])
 def test_old_disks_take_quotas_once_both_data_machines_were_off(left):
     with unpacked() as cluster:
@@ -106,7 +104,6 @@ def test_old_disks_take_quotas_once_both_data_machines_were_off(left):
         is_limited(cluster)
 
 
-@soak
 def test_what_the_first_release_stored_is_all_there():
     with unpacked() as cluster:
         cluster.up()
@@ -129,7 +126,6 @@ def fingerprint(cluster):
     return hashlib.sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()
 
 
-@soak
 def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converted(monkeypatch):
     monkeypatch.setenv("DEMO_OPTIONS", "")  # a changed file on the config disks would replace the applied settings
     with unpacked(2) as cluster:
