@@ -121,6 +121,8 @@ class Cluster:
             machine.memory_mib += 64  # for the server's program, and its tables
         if role == "php" and self.app:
             machine.memory_mib *= 2  # for what its pages need, and for what the kernel knows of thousands of files
+        elif role == "php":
+            machine.memory_mib += 32  # two sites get 60 MiB each
         return machine
 
     def spare(self):

@@ -1,5 +1,6 @@
 /*
- * Raises an alarm that names each site at one of its limits on this node.
+ * Raises an alarm that names each site at one of its limits on this node. Kills the largest
+ * service of a site that is stuck at its memory limit.
  *
  *   supervisor worker site-limits
  *
@@ -8,7 +9,9 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +34,12 @@
 struct site {
 	char name[SERVICE_NAME_BYTES];
 	struct usage usage;
+};
+
+/* The service of a site that has the most memory. */
+struct largest {
+	char name[NAME_MAX + 1];
+	uint64_t bytes;
 };
 
 struct sites {
@@ -75,8 +84,7 @@ static void read_service(int service, struct usage_sample *sample)
 		sample->tmp_bytes = tmp_bytes;
 }
 
-/* Closes `slice`. */
-static struct usage_sample read_slice(int slice)
+static struct usage_sample read_slice(int slice, struct largest *largest)
 {
 	struct usage_sample sample = {
 		.at_ms = loop_now_ms(),
@@ -85,14 +93,18 @@ static struct usage_sample read_slice(int slice)
 		.memory_reclaims = read_number(slice, "memory.events.local", "\nmax "),
 		.reread_bytes = read_number(slice, "memory.stat", "\nworkingset_refault_file ") *
 				(uint64_t)getpagesize(),
+		.cached_bytes = read_number(slice, "memory.stat", "\nactive_file ") +
+				read_number(slice, "memory.stat", "\ninactive_file "),
+		.major_faults = read_number(slice, "memory.stat", "\npgmajfault "),
+		.user_us = read_number(slice, "cpu.stat", "\nuser_usec "),
 		.cpu_us = read_number(slice, "cpu.stat", "\nusage_usec "),
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),
 	};
-	DIR *services = fdopendir(slice);
+	DIR *services = fdopendir(openat(slice, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
 	if (!services)
-		fatal("list a slice");
+		return sample; /* the site was removed just now */
 	for (const struct dirent *entry; (entry = readdir(services));) {
 		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
 			continue;
@@ -101,10 +113,28 @@ static struct usage_sample read_slice(int slice)
 		if (service < 0)
 			continue; /* it is being restarted */
 		read_service(service, &sample);
+		const uint64_t bytes = read_number(service, "memory.current", "");
+		if (bytes > largest->bytes) {
+			largest->bytes = bytes;
+			snprintf(largest->name, sizeof(largest->name), "%s", entry->d_name);
+		}
 		close(service);
 	}
 	closedir(services);
 	return sample;
+}
+
+/* All its processes: that also frees its /tmp and its opcode cache. The supervisor restarts it. */
+static void kill_service(int slice, const char *name)
+{
+	const int service = openat(slice, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (service < 0)
+		return; /* it has ended */
+	if (cgroup_signal(service, SIGKILL) > 0)
+		log_warnx("%s: killed: its site was stuck for %d s (key total-memory)", name,
+			  USAGE_STALL_MS / 1000);
+	close(service);
 }
 
 static struct usage usage_of(const struct sites *sites, const char *name)
@@ -130,7 +160,8 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 			openat(dirfd(tree), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		if (slice < 0)
 			continue; /* the site was removed just now */
-		const struct usage_sample sample = read_slice(slice);
+		struct largest largest = {0};
+		const struct usage_sample sample = read_slice(slice, &largest);
 		struct site *site = &now->site[now->count++];
 		snprintf(site->name, sizeof(site->name), "%.*s", SERVICE_NAME_BYTES - 1,
 			 entry->d_name + prefix);
@@ -138,6 +169,9 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 		site->usage =
 			before ? usage_of(before, site->name) : (struct usage){.last = sample};
 		usage_update(&site->usage, &sample, processors > 0 ? (unsigned)processors : 1);
+		if (usage_is_stuck(&site->usage))
+			kill_service(slice, largest.name);
+		close(slice);
 	}
 }
 

@@ -2,11 +2,12 @@
 
 #include <inttypes.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-#define BUSY_PCT 80 /* of the processor time that it may have */
+#define BUSY_PCT   80 /* of the processor time that it may have */
+#define USER_PCT   15 /* of its processor time; with more, it still gets work done */
+#define CACHED_PCT 25 /* of its memory; with more, it only reads large files */
 
 static bool has_grown(uint64_t before, uint64_t now)
 {
@@ -18,6 +19,27 @@ static bool is_thrashing(const struct usage_sample *before, const struct usage_s
 {
 	return has_grown(before->memory_reclaims, now->memory_reclaims) &&
 	       now->reread_bytes >= before->reread_bytes + now->memory_max_bytes;
+}
+
+/* Pressure statistics (PSI) would say this directly, but a kernel can be booted without them. */
+static bool is_stalled(const struct usage_sample *before, const struct usage_sample *now)
+{
+	if (before->at_ms == 0 || now->cpu_us <= before->cpu_us || now->user_us < before->user_us)
+		return false;
+	const uint64_t user_pct =
+		100 * (now->user_us - before->user_us) / (now->cpu_us - before->cpu_us);
+	const bool is_full = has_grown(before->memory_reclaims, now->memory_reclaims) &&
+			     now->cached_bytes < now->memory_max_bytes / 100 * CACHED_PCT;
+
+	return is_full && user_pct < USER_PCT &&
+	       has_grown(before->major_faults, now->major_faults) &&
+	       now->reread_bytes > before->reread_bytes &&
+	       !has_grown(before->out_of_memory, now->out_of_memory);
+}
+
+bool usage_is_stuck(const struct usage *usage)
+{
+	return usage->stalled_ms >= USAGE_STALL_MS;
 }
 
 static bool is_busy(const struct usage_sample *before, const struct usage_sample *now,
@@ -44,7 +66,13 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 	if (now->processes_max != before->processes_max)
 		usage->processes_until_ms = 0;
 
-	if (has_grown(before->out_of_memory, now->out_of_memory) || is_thrashing(before, now))
+	/* After a kill the time starts again. */
+	if (usage_is_stuck(usage) || !is_stalled(before, now))
+		usage->stalled_ms = 0;
+	else
+		usage->stalled_ms += now->at_ms - before->at_ms;
+	if (has_grown(before->out_of_memory, now->out_of_memory) || is_thrashing(before, now) ||
+	    usage_is_stuck(usage))
 		usage->memory_until_ms = now->at_ms + USAGE_ALARM_MS;
 	if (has_grown(before->refused_forks, now->refused_forks))
 		usage->processes_until_ms = now->at_ms + USAGE_ALARM_MS;

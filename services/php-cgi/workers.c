@@ -1,7 +1,8 @@
 #include "services/php-cgi/workers.h"
 
 #define MIB	     (1ULL << 20)
-#define NODE_BYTES   (80 * MIB)	  /* the image, the kernel's tables, the node's own services */
+#define NODE_BYTES   (100 * MIB) /* the image, PHP's code, the kernel's tables, the node's services */
+#define NODE_DIVISOR 16 /* and this part of the machine: the kernel's free reserve and caches */
 #define TOTAL_MIN    (48 * MIB)	  /* idle workers, their compile cache, and a small page */
 #define TOTAL_MAX    (2048 * MIB) /* WORKERS_MAX busy workers, their compile cache, and /tmp */
 #define BESIDE_BYTES (64 * MIB)	  /* the other workers, while one makes the largest page */
@@ -27,7 +28,8 @@ uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites)
 
 uint64_t workers_total_memory(uint64_t machine_bytes, uint64_t page_bytes, size_t sites)
 {
-	const uint64_t for_sites = larger(machine_bytes, NODE_BYTES) - NODE_BYTES;
+	const uint64_t for_node = NODE_BYTES + machine_bytes / NODE_DIVISOR;
+	const uint64_t for_sites = larger(machine_bytes, for_node) - for_node;
 	uint64_t total = sites > 1 ? smaller(for_sites / 2, TOTAL_MAX) : for_sites;
 
 	/* An operator who has raised `memory` wants such a page to run. */

@@ -64,6 +64,53 @@ static void a_full_page_cache_is_no_alarm_until_it_thrashes(void **state)
 	assert_string_not_equal(after(STEP_MS, 0), "");
 }
 
+/* Whether a kill is due after one more reading, before which the site reloaded code at its limit. */
+static bool stuck_after(uint64_t user_pct)
+{
+	sample.user_us += user_pct * 10 * STEP_MS;
+	sample.memory_reclaims++;
+	sample.major_faults++;
+	sample.reread_bytes += 1 << 20;
+	after(STEP_MS, 100);
+	return usage_is_stuck(&usage);
+}
+
+static void a_site_that_only_reloads_its_code_is_killed_once(void **state)
+{
+	(void)state;
+	assert_false(stuck_after(3));
+	assert_false(stuck_after(50));
+	assert_false(stuck_after(3));
+	assert_string_equal(after(0, 0), "");
+	assert_true(stuck_after(3));
+	assert_string_equal(after(0, 0),
+			    "site-limit: a.example ran out of its 64 MiB (key total-memory)");
+	assert_false(stuck_after(3));
+}
+
+static void a_site_that_is_slow_for_another_reason_is_not_killed(void **state)
+{
+	/* The machine is short, not the site. It reads files, not code. It reads new code. */
+	uint64_t *const constant[] = {&sample.memory_reclaims, &sample.major_faults,
+				      &sample.reread_bytes};
+	const uint64_t step[] = {1, 1, 1 << 20};
+
+	(void)state;
+	assert_false(stuck_after(50));
+	for (size_t i = 0; i < 3; i++)
+		for (int times = 0; times < 3; times++) {
+			*constant[i] -= step[i];
+			assert_false(stuck_after(3));
+		}
+	for (int times = 0; times < 3; times++) {
+		sample.out_of_memory++; /* the kernel is killing already */
+		assert_false(stuck_after(3));
+	}
+	sample.cached_bytes = 32 << 20; /* its memory is full of files */
+	for (int times = 0; times < 3; times++)
+		assert_false(stuck_after(3));
+}
+
 static void only_long_computing_is_an_alarm(void **state)
 {
 	(void)state;
@@ -82,6 +129,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(an_alarm_outlasts_the_error_but_not_the_limit, setup),
 		cmocka_unit_test_setup(a_full_page_cache_is_no_alarm_until_it_thrashes, setup),
+		cmocka_unit_test_setup(a_site_that_only_reloads_its_code_is_killed_once, setup),
+		cmocka_unit_test_setup(a_site_that_is_slow_for_another_reason_is_not_killed, setup),
 		cmocka_unit_test_setup(only_long_computing_is_an_alarm, setup),
 	};
 

@@ -11,9 +11,11 @@ import time
 
 import pytest
 
-from nodes import NODES, PORTS, SHARES, of_role, wait_for
+from nodes import BOOT_S, NODES, PORTS, SHARES, of_role, wait_for
 
 SLICE = "/sys/fs/cgroup/supervisor/slice={}/{}"
+STUCK = "{}@a.example: killed: its site was stuck"
+PHP_CODE = 8 << 20
 GREEDY = "[share a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\nquota = 8M\n"
 
 
@@ -43,6 +45,7 @@ def the_neighbour_notices_nothing(cluster):
     before = state()
     yield
     assert state() == before
+    assert not any("] Out of memory" in cluster.console(node) for node in of_role("php")), "the whole node ran out of memory"
     assert all(cluster.members("web1")[node]["ready"] for node in of_role("php"))
 
 
@@ -66,6 +69,17 @@ def ask_many(cluster, pool, count, query):
     return [pool.submit(cluster.get, f"/greedy.php?{query}") for _ in range(count)]
 
 
+def test_the_default_limits_of_two_sites_fit_the_node(cluster):
+    """They added up to 124 MiB where 105 were left. With a.example at its limit, the whole node thrashed and b.example's worker was killed."""
+    def numbers(path):
+        return {line.split()[0]: int(line.split()[1]) for line in cluster.read("php1", path).splitlines()}
+    room = numbers("/proc/meminfo")["MemAvailable:"] << 10
+    for site in SHARES:
+        used = numbers(SLICE.format(site, "memory.stat"))
+        room += used["anon"] + used["shmem"] + used["kernel"] - used["slab_reclaimable"]
+    assert sum(int(cluster.read("php1", SLICE.format(site, "memory.max"))) for site in SHARES) + PHP_CODE <= room
+
+
 def test_temporary_files_fill_only_its_own_tmp(cluster):
     limit = int(cluster.read("php1", SLICE.format("a.example", "memory.max")))
     assert 0 < cluster.fcgi("php1", "greedy.php", do="tmp") << 20 <= limit // 4
@@ -84,11 +98,22 @@ def test_its_pages_run_out_of_its_own_memory(cluster):
     wait_named(cluster, "php1", "ran out of", "key total-memory")
 
 
+def test_a_site_that_only_reloads_its_code_is_restarted(cluster):
+    """The kernel kills only when no page of a file is left to drop. Until then the site hung, and kept a processor busy."""
+    answer = cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=thrash", timeout=BOOT_S)
+    assert answer.code != 0, answer.out
+    wait_for("the log says why", lambda: STUCK.format("php-cgi") in cluster.do("php2", "log", "site-limits"))
+    wait_named(cluster, "php2", "ran out of", "key total-memory")
+    assert wait_for("it is back", lambda: cluster.fcgi("php2", "who.php"))["php"] == "php2"
+
+
 def test_socket_buffers_count_as_its_memory(cluster):
     def killed():
-        return int(cluster.read("php2", SLICE.format("a.example", "memory.events")).partition("oom_kill ")[2].split()[0])
+        """How often by the kernel, and how often by site-limits."""
+        return int(cluster.read("php2", SLICE.format("a.example", "memory.events")).partition("oom_kill ")[2].split()[0]), \
+            cluster.do("php2", "log", "site-limits").count(STUCK.format("php-cgi"))
     before = killed()
-    cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=sockets", timeout=120)
+    cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=sockets", timeout=BOOT_S)
     assert killed() > before
     for name in ("fs/file-max", "net/ipv4/tcp_mem", "net/ipv4/udp_mem"):
         assert int(cluster.read("php2", f"/proc/sys/{name}").split()[0]) >= 1 << 28, "one site could reach the machine's limit"
@@ -148,7 +173,6 @@ def test_at_the_quota_a_page_is_told_that_its_file_is_not_whole(cluster, with_ta
 
 
 def test_a_task_starts_php_and_is_held_to_its_sites_memory(cluster, with_task_and_quota):
-    """The kernel kills it only when no page of a file is left to drop. On a slow machine that takes minutes."""
     def used(node):
         return int(cluster.read(node, SLICE.format("a.example", "cron@a.example/memory.current")))
 
@@ -158,5 +182,6 @@ def test_a_task_starts_php_and_is_held_to_its_sites_memory(cluster, with_task_an
     assert cluster.read(task["node"], SLICE.format("a.example", "php-cgi@a.example/pids.max")) == "128\n"
     limit = int(cluster.read(task["node"], SLICE.format("a.example", "memory.max")))
     wait_for("it is charged to the site, or killed", lambda: limit // 2 < used(task["node"]) <= limit or
-             re.search(r"Memory cgroup out of memory: Killed process \d+ \(php8", cluster.console(task["node"])))
+             re.search(r"Memory cgroup out of memory: Killed process \d+ \(php8", cluster.console(task["node"])) or
+             STUCK.format("cron") in cluster.do(task["node"], "log", "site-limits"), BOOT_S)
     assert cluster.fcgi(task["node"], "who.php", "b.example")["php"] == task["node"]

@@ -10,6 +10,20 @@ function hold_memory(int $mib, int $seconds): bool
 	return strlen($picture) > 0;
 }
 
+/* Takes memory until the mapped files that it uses do not fit any more. It takes no more, so the kernel never kills it. */
+function thrash(): never
+{
+	set_time_limit(0);
+	$locales = array_column(array_chunk(ResourceBundle::getLocales(''), 8), 0);
+	for ($kept = [];;) {
+		$before = getrusage()['ru_majflt'];
+		foreach ($locales as $locale)
+			Locale::getDisplayName('de_CH', $locale);
+		if (getrusage()['ru_majflt'] - $before < 40)
+			$kept[] = str_repeat('x', 256 << 10);
+	}
+}
+
 function fill_tmp(): int
 {
 	for ($mib = 0; $mib < 200 && file_put_contents(tempnam('/tmp', 'left'), str_repeat('x', 1 << 20)); $mib++);
@@ -54,6 +68,7 @@ if (PHP_SAPI === 'cli')
 	exit(task());
 echo json_encode(match ($_GET['do']) {
 	'memory' => hold_memory((int)$_GET['mib'], (int)$_GET['s']),
+	'thrash' => thrash(),
 	'tmp' => fill_tmp(),
 	'sockets' => fill_sockets(),
 	'spin' => spin((int)$_GET['s']),
