@@ -45,22 +45,12 @@ MUSL := $(STATIC)/musl/usr/lib/$(MACHINE)-linux-musl
 CC := $(STATIC)/musl-gcc
 TOOLS := $(MACHINE)-linux-gnu-
 endif
-# The linker for aarch64 (binutils 2.40) packs no relocations.
-ifeq ($(MACHINE),aarch64)
-PACK :=
-else
-PACK := -z,pack-relative-relocs,
-endif
 CFLAGS := $(COMMON) $(WARNINGS) -Os -fPIE -ffunction-sections -fdata-sections \
 	-fstack-protector-strong -fstack-clash-protection -fno-asynchronous-unwind-tables \
 	-isystem $(STATIC)/include -isystem $(STATIC)/kernel-headers
-PRODUCT_ONLY := $(OUT)/src/start.o $(OUT)/src/calls.o
 # musl-gcc's own link rules know no static-pie, so the start files and libraries are named here.
-# Relocations are packed where the linker can; src/start.c unpacks them.
 LINK := $(TOOLS)gcc -nostdlib -static-pie -Wl,-z,relro,-z,now,-z,noexecstack,--gc-sections \
-	-Wl,$(PACK)-e,supervisor_start \
-	-Wl,--wrap=ge25519_scalarmult_base,--wrap=syscall_resolve_name,--wrap=syscall_resolve_num \
-	-Wl,--build-id=sha1 $(PRODUCT_ONLY) $(MUSL)/rcrt1.o $(MUSL)/crti.o
+	-Wl,--build-id=sha1 $(MUSL)/rcrt1.o $(MUSL)/crti.o
 LIBS := -L$(STATIC)/lib -lcap -lseccomp -lsodium $(MUSL)/libc.a -lgcc
 else ifeq ($(VARIANT),asan)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer \
@@ -116,7 +106,7 @@ endif
 
 # --- the product
 
-$(BUILD)/supervisor.debug: $(OBJECTS) $(PRODUCT_ONLY) $(OUT)/flags
+$(BUILD)/supervisor.debug: $(OBJECTS) $(OUT)/flags
 	@echo "LINK $@"
 	@$(LINK) -o $@ $(OBJECTS) $(LIBS) $(MUSL)/crtn.o
 
@@ -182,14 +172,6 @@ $(BUILD)/embedded.c: FORCE
 	@src/embed.sh $(EMBEDDED) >$@.new
 	$(call replace,$@)
 
-# Every name that libseccomp's header has, as CALL(name).
-$(OUT)/calls.h: $(STATIC)/include/seccomp-syscalls.h
-	@mkdir -p $(@D)
-	@sed -n 's/^#define __SNR_\([a-z0-9_]*\).*/CALL(\1)/p' $< | LC_ALL=C sort -u >$@
-
-$(OUT)/src/calls.o: CFLAGS += -I$(OUT)
-$(OUT)/src/calls.o: $(OUT)/calls.h
-
 # The release's number stands in the file VERSION; behind it, which commit this is.
 COMMIT = $(shell git -c safe.directory='$(CURDIR)' describe --always --exclude '*' --dirty 2>/dev/null)
 
@@ -199,5 +181,5 @@ $(BUILD)/version.c: FORCE
 		'$(shell cat VERSION)$(COMMIT:%=+%)' >$@.new
 	$(call replace,$@)
 
--include $(OBJECTS:.o=.d) $(PRODUCT_ONLY:.o=.d) $(SIM_OBJECTS:.o=.d) $(patsubst %,$(OUT)/tests/unit/%.d,$(notdir $(UNIT))) \
+-include $(OBJECTS:.o=.d) $(SIM_OBJECTS:.o=.d) $(patsubst %,$(OUT)/tests/unit/%.d,$(notdir $(UNIT))) \
 	$(patsubst %,$(OUT)/tests/fuzz/%.d,$(notdir $(FUZZ)))

@@ -16,14 +16,13 @@ import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 KNOWN = os.path.join(TOP, "tests/analyze.known")
-BUILD = os.environ.get("BUILD", os.path.join(TOP, "build"))
-# src/calls.c reads what the product's build generates; the demo's switch needs libslirp.
+# The demo's switch needs libslirp.
 SLIRP = subprocess.run(["pkg-config", "--cflags", "slirp"], capture_output=True, text=True, check=False).stdout.split()
-FLAGS = ["-std=gnu11", "-D_GNU_SOURCE", "-I.", f"-I{BUILD}/static", *SLIRP]
+FLAGS = ["-std=gnu11", "-D_GNU_SOURCE", "-I.", *SLIRP]
 TOOLS = {
     "clang-tidy": lambda file: ["clang-tidy", "--quiet", file, "--", *FLAGS],
     "gcc": lambda file: ["gcc", *FLAGS, "-O1", "-fanalyzer", "-c", "-o", "/dev/null", file],
-    "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", f"-I{BUILD}/static", "-D_GNU_SOURCE", "-D__x86_64__",
+    "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", "-D_GNU_SOURCE", "-D__x86_64__",
                               "--template={file}:{line}:{column}: warning: {message} [{id}]", file],
 }
 FINDING = re.compile(r"^([^\s:]+):(\d+):\d+: (?:fatal )?(?:warning|error): (.*) \[([^],]+)[^]]*\]$")

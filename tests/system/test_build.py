@@ -62,12 +62,6 @@ def test_nothing_that_is_written_is_executed_and_relocations_are_closed_before_t
 
 
 @only_product
-def test_relocations_are_packed():
-    assert re.search(r"\.rela\.dyn +RELA +\w+ \w+ 000000 ", readelf("-S")) or ".rela.dyn" not in readelf("-S")
-    assert re.search(r"\(RELRSZ\) +[1-9]", readelf("-d"))
-
-
-@only_product
 @pytest.mark.skipif(os.uname().machine != "x86_64", reason="reads instructions of x86_64")
 def test_stacks_are_guarded():
     """Functions with an array compare the canary, big ones touch each page of their stack; some of the libraries' too."""
@@ -77,7 +71,7 @@ def test_stacks_are_guarded():
 
 
 @only_product
-def test_product_is_small_and_stripped():
+def test_product_is_stripped():
     assert ".symtab" not in readelf("-S")
 
 
@@ -95,8 +89,8 @@ def check_calls(folder, names):
 
 @only_product
 def test_every_system_call_that_libseccomp_names_has_its_name_here(tmp_path):
-    """The product has a table of its own (src/calls.c)."""
-    names = re.findall(r"CALL\((\w+)\)", (BINARY.parent / "static/calls.h").read_text())
+    libraries = pathlib.Path(os.environ.get("CACHE", TOP / ".cache"), "static", run("src/static-libs.sh", "--key").stdout.strip())
+    names = sorted(set(re.findall(r"#define __SNR_(\w+)", (libraries / "include/seccomp-syscalls.h").read_text())))
     assert len(names) > 400 and {"read", "io_uring_setup", "chown32"} <= set(names)
     result = check_calls(tmp_path, names)
     assert result.returncode == 0, result.stdout + result.stderr
