@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 
 #define INODE_BYTES 4096 /* OCFS2 has a block for each file */
@@ -22,14 +23,6 @@ struct database_files {
 	uint64_t
 		unconverted; /* of `tables`: MyISAM and Aria, which InnoDB makes about 3 times larger */
 };
-
-uint64_t usage_now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static uint64_t bytes_at(int directory, const char *name)
 {
@@ -118,12 +111,13 @@ void usage_measure(const char *directory, struct server_view *view)
 		site->temporary_bytes = 0;
 		if (!is_due(view, site))
 			continue;
-		const uint64_t begun_ms = usage_now_ms();
+		const uint64_t begun_ms = clock_now_ms(CLOCK_MONOTONIC);
 		const struct database_files files = scan(directory, site->name);
 		site->table_bytes = files.tables;
 		site->temporary_bytes = files.temporary;
 		site->scanned_ms = view->now_ms;
-		site->scan_took_ms = MIN(usage_now_ms() - begun_ms, IDLE_MS / PAUSE_TIMES);
+		site->scan_took_ms =
+			MIN(clock_now_ms(CLOCK_MONOTONIC) - begun_ms, IDLE_MS / PAUSE_TIMES);
 	}
 	if (view->session_count > 0)
 		add_temporary_tables(directory, view);

@@ -5,9 +5,6 @@
 
 #include "services/database/limits.h"
 
-/* Milliseconds of the monotonic clock. */
-uint64_t usage_now_ms(void);
-
 /* Sets table_bytes and temporary_bytes of the sites. Idle sites and those with very many files are
  * measured less often. */
 void usage_measure(const char *directory, struct server_view *view);

@@ -14,6 +14,7 @@
 #include "services/database/reserve.h"
 #include "services/database/survey.h"
 #include "services/database/usage.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
@@ -168,7 +169,7 @@ static int look(struct watcher *w)
 		       ibtmp_before = w->ibtmp_bytes;
 	char line[8];
 
-	view->now_ms = usage_now_ms();
+	view->now_ms = clock_now_ms(CLOCK_MONOTONIC);
 	reserve_keep(w->directory, view);
 	int answered = read_accounts(w);
 	if (answered > 0)

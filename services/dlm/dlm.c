@@ -27,6 +27,7 @@
 #include "services/dlm/view.h"
 #include "services/dlm/wire.h"
 #include "services/drbd/fence_local.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/cluster/fence.h"
 #include "src/worker/worker.h"
@@ -39,13 +40,6 @@ struct dlm {
 	bool ready, said_alone;
 	struct control control;
 };
-
-static uint64_t now_ms(void)
-{
-	struct timespec t;
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
 
 /* The id that this boot has for the other nodes, too: half of what the supervising process gives
  * each process for its own. */
@@ -209,7 +203,8 @@ static void follow_link(struct dlm *dlm, struct control_actions *actions)
 	struct wire_message message;
 	enum link_event event;
 
-	while ((event = link_step(&dlm->link, now_ms(), &message)) != LINK_NOTHING) {
+	while ((event = link_step(&dlm->link, clock_now_ms(CLOCK_MONOTONIC), &message)) !=
+	       LINK_NOTHING) {
 		if (event == LINK_CONFIRMED) {
 			control_linked(&dlm->control, control_boot_number(dlm->link.peer_boot),
 				       actions);
@@ -318,9 +313,10 @@ static int wait_and_follow(struct dlm *dlm, struct control_actions *actions)
 	int timeout_ms = -1;
 
 	if (dlm->context.peer)
-		count += link_poll(&dlm->link, fds + 2, now_ms(), &timeout_ms);
+		count += link_poll(&dlm->link, fds + 2, clock_now_ms(CLOCK_MONOTONIC), &timeout_ms);
 	if (dlm->context.peer)
-		count += fence_client_poll(&dlm->fence, fds + count, now_ms(), &timeout_ms);
+		count += fence_client_poll(&dlm->fence, fds + count, clock_now_ms(CLOCK_MONOTONIC),
+					   &timeout_ms);
 	if (poll(fds, (nfds_t)count, timeout_ms) < 0 && errno != EINTR) {
 		log_warn("poll");
 		return -1;
@@ -331,7 +327,7 @@ static int wait_and_follow(struct dlm *dlm, struct control_actions *actions)
 		follow_kernel(dlm, actions);
 	if (dlm->context.peer) {
 		follow_link(dlm, actions);
-		fence_client_step(&dlm->fence, now_ms());
+		fence_client_step(&dlm->fence, clock_now_ms(CLOCK_MONOTONIC));
 		follow_fence(dlm, actions);
 	}
 	return 0;

@@ -13,6 +13,7 @@
 
 #include "services/drbd/feature.h"
 #include "services/drbd/fence_local.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/cluster/fence.h"
 #include "src/config/timers.h"
@@ -277,25 +278,17 @@ static int promote_alone(void)
 	return fresh == 1 && drbd_run("promote", force) == 0 ? 0 : 1;
 }
 
-static uint64_t now_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
 /* -1: the stream of events has ended. */
 static int wait_for_either(struct drbd_watch *watch, struct fence_client *fence, int timeout_ms)
 {
 	struct pollfd fds[2] = {{.fd = watch->fd, .events = POLLIN}};
 
-	if (fence_client_step(fence, now_ms()))
+	if (fence_client_step(fence, clock_now_ms(CLOCK_MONOTONIC)))
 		timeout_ms = 0; /* a word that nobody has acted upon yet */
-	size_t more = fence_client_poll(fence, &fds[1], now_ms(), &timeout_ms);
+	size_t more = fence_client_poll(fence, &fds[1], clock_now_ms(CLOCK_MONOTONIC), &timeout_ms);
 	if (poll(fds, 1 + more, timeout_ms) < 0 && errno != EINTR)
 		return -1;
-	fence_client_step(fence, now_ms());
+	fence_client_step(fence, clock_now_ms(CLOCK_MONOTONIC));
 	return fds[0].revents ? drbd_watch_next(watch, 0) : 0;
 }
 
@@ -322,8 +315,8 @@ static void say_again(struct patience *patience, const struct drbd_state *state,
 	if (!facts.linked || decided || patience->over)
 		patience->since_ms = 0;
 	else if (patience->since_ms == 0)
-		patience->since_ms = now_ms();
-	else if (now_ms() >= patience->since_ms + SAY_AGAIN_MS) {
+		patience->since_ms = clock_now_ms(CLOCK_MONOTONIC);
+	else if (clock_now_ms(CLOCK_MONOTONIC) >= patience->since_ms + SAY_AGAIN_MS) {
 		log_info("both disks are current, and nothing is agreed: tells %s again", peer);
 		patience->over = true;
 		patience->since_ms = 0;

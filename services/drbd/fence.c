@@ -25,6 +25,7 @@
 #include "services/drbd/feature.h"
 #include "services/drbd/fence_disk.h"
 #include "services/drbd/fence_local.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/cluster/words.h"
 #include "src/config/timers.h"
@@ -66,10 +67,7 @@ struct fencer {
 /* Greater in each process of a boot than in the one before. */
 static uint64_t now_us(void)
 {
-	struct timespec t;
-
-	clock_gettime(CLOCK_BOOTTIME, &t);
-	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+	return clock_now_us(CLOCK_BOOTTIME);
 }
 
 static bool somebody_is_about_to_write(const struct fencer *f)

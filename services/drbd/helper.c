@@ -16,6 +16,7 @@
 
 #include "services/drbd/feature.h"
 #include "services/drbd/fence_local.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"
 #include "src/kernel/kernel_file.h"
@@ -36,14 +37,6 @@ static void open_standard_descriptors(void)
 	int log_fd = open("/dev/kmsg", O_WRONLY | O_CLOEXEC);
 	if (log_fd >= 0)
 		dup2(log_fd, STDERR_FILENO);
-}
-
-static uint64_t now_ms(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
 /* A resource that has been taken away, or connected again: DRBD has resumed by itself, and ignores
@@ -70,7 +63,7 @@ static int fence_peer(void)
 {
 	struct fence_client fence;
 	struct drbd_watch watch = {.fd = -1, .pid = -1};
-	const uint64_t begin_ms = now_ms();
+	const uint64_t begin_ms = clock_now_ms(CLOCK_MONOTONIC);
 	bool watches = false;
 
 	/* Nobody asks again if this process is killed, and nobody writes until it has answered. */
@@ -79,17 +72,18 @@ static int fence_peer(void)
 	log_warnx("lost the peer: writes wait until it is decided who goes on");
 	fence_client_init(&fence, FENCE_CLIENT_PEER);
 	while (!is_over(&watch.state)) {
-		fence_client_step(&fence, now_ms());
+		fence_client_step(&fence, clock_now_ms(CLOCK_MONOTONIC));
 		if (fence.known && fence.word.resume) {
 			log_warnx("the peer is fenced: writes go on");
 			return EXIT_PEER_FENCED;
 		}
-		if (!watches && now_ms() >= begin_ms + ANSWER_MS) {
+		if (!watches && clock_now_ms(CLOCK_MONOTONIC) >= begin_ms + ANSWER_MS) {
 			watches = true;
 			if (drbd_watch_open(&watch) < 0)
 				log_warn("run " DRBD_SETUP " events2");
 		}
-		if (is_promotion(&watch.state) && now_ms() >= begin_ms + PROMOTION_MS) {
+		if (is_promotion(&watch.state) &&
+		    clock_now_ms(CLOCK_MONOTONIC) >= begin_ms + PROMOTION_MS) {
 			log_info("nothing is decided about the peer: no promotion now");
 			return EXIT_UNDECIDED;
 		}
@@ -97,7 +91,8 @@ static int fence_peer(void)
 		int timeout_ms = !watches			 ? ANSWER_MS
 				 : drbd_is_primary(&watch.state) ? -1
 								 : PROMOTION_MS;
-		size_t more = fence_client_poll(&fence, &fds[1], now_ms(), &timeout_ms);
+		size_t more = fence_client_poll(&fence, &fds[1], clock_now_ms(CLOCK_MONOTONIC),
+						&timeout_ms);
 		poll(fds, 1 + more, timeout_ms);
 		if (fds[0].revents && drbd_watch_next(&watch, 0) < 0) {
 			drbd_watch_close(&watch);

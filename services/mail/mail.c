@@ -23,6 +23,7 @@
 #include "services/mail/feature.h"
 #include "services/mail/post.h"
 #include "services/mail/queue.h"
+#include "src/base/clock.h"
 #include "src/site/serving.h"
 #include "src/site/served.h"
 #include "src/base/log.h"
@@ -361,7 +362,7 @@ int mail_worker(int argc, char **argv)
 	}
 	load_password(&mailer);
 	mailer.root = open_root(argv[1]);
-	mailer.started_ms = queue_now_ms();
+	mailer.started_ms = clock_now_ms(CLOCK_REALTIME);
 	mailer.signals = worker_stop_signals();
 	if (mailer.signals < 0)
 		return 1;

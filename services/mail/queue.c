@@ -14,6 +14,7 @@
 
 #include "services/mail/feature.h"
 #include "services/mail/post.h"
+#include "src/base/clock.h"
 #include "src/site/serving.h"
 #include "src/site/served.h"
 #include "src/base/log.h"
@@ -40,14 +41,6 @@ struct batch {
 	struct message message[TURN_MESSAGES];
 	size_t count, due;
 };
-
-uint64_t queue_now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static bool parse_name(const char *name, struct message *message)
 {
@@ -95,7 +88,7 @@ static void insert(struct batch *batch, const struct message *message)
 static void scan(const struct turn *turn, DIR *folder, struct batch *batch,
 		 struct turn_report *report)
 {
-	const uint64_t now_ms = queue_now_ms();
+	const uint64_t now_ms = clock_now_ms(CLOCK_REALTIME);
 	struct message message;
 	size_t files = 0;
 
@@ -167,7 +160,7 @@ static void attempt(const struct turn *turn, int folder, const struct message *m
 	char tried[NAME_MAX + 1], refused[NAME_MAX + 1];
 
 	snprintf(tried, sizeof(tried), "%.*s" TRIED "%llu" WAITING, message->stem, message->name,
-		 (unsigned long long)queue_now_ms());
+		 (unsigned long long)clock_now_ms(CLOCK_REALTIME));
 	snprintf(refused, sizeof(refused), "%.*s" REFUSED, message->stem, message->name);
 	if (renameat(folder, message->name, folder, tried) < 0) {
 		report->failed = errno != ENOENT;

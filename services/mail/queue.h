@@ -39,8 +39,6 @@ struct turn_report {
 	bool failed;	/* the folder cannot be read or changed; the log says why */
 };
 
-/* Milliseconds since 1970. */
-uint64_t queue_now_ms(void);
 /* Sends new messages first, oldest first, then those that are due again. Closes `folder`. */
 struct turn_report queue_run(const struct turn *turn, int folder);
 

@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 
 int loop_init(struct loop *loop)
@@ -42,10 +43,7 @@ void loop_close(struct loop *loop, struct watch *watch)
 
 uint64_t loop_now_ms(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return clock_now_ms(CLOCK_BOOTTIME);
 }
 
 void loop_turn(struct loop *loop, uint64_t deadline_ms)

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/config/cluster.h"
@@ -195,12 +196,10 @@ static void json_gossip(struct printer *p, const struct control_gossip *g)
 /* RFC 3339, UTC, milliseconds. */
 static void stamp(uint64_t age_ms, char text[40])
 {
-	struct timespec now;
 	struct tm tm;
 	char day[32];
 
-	clock_gettime(CLOCK_REALTIME, &now);
-	int64_t ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - (int64_t)age_ms;
+	int64_t ms = (int64_t)clock_now_ms(CLOCK_REALTIME) - (int64_t)age_ms;
 	time_t seconds = (time_t)(ms / 1000);
 	gmtime_r(&seconds, &tm);
 	strftime(day, sizeof(day), "%Y-%m-%dT%H:%M:%S", &tm);

@@ -17,6 +17,7 @@
 
 #include <sodium.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/cluster/words.h"
@@ -38,9 +39,7 @@ static struct {
 
 uint64_t process_now_us(void)
 {
-	struct timespec ts;
-	clock_gettime(CLOCK_BOOTTIME, &ts);
-	return (uint64_t)ts.tv_sec * 1000000u + (uint64_t)ts.tv_nsec / 1000u;
+	return clock_now_us(CLOCK_BOOTTIME);
 }
 
 /* --- the membership's step, and what it asks for */

@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
+
 #define HARDWARE_ETHERNET 1
 #define OPERATION_REQUEST 1
 #define OPERATION_REPLY	  2
@@ -100,20 +102,12 @@ static int broadcast(int fd, int interface_index, const struct arp_packet *packe
 	return sendto(fd, bytes, sizeof(bytes), 0, (struct sockaddr *)&to, sizeof(to)) < 0 ? -1 : 0;
 }
 
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* 1: a packet in conflict came before the deadline; 0: none did; -1 errno. */
 static int listen_for_conflict(int fd, const uint8_t own_mac[ARP_MAC_BYTES], struct in_addr address,
 			       int64_t deadline_ms, uint8_t holder[ARP_MAC_BYTES])
 {
 	for (;;) {
-		int64_t left_ms = deadline_ms - now_ms();
+		int64_t left_ms = deadline_ms - (int64_t)clock_now_ms(CLOCK_MONOTONIC);
 		if (left_ms <= 0)
 			return 0;
 		struct pollfd wait = {.fd = fd, .events = POLLIN};
@@ -140,7 +134,7 @@ int arp_probe(int fd, int interface_index, const uint8_t own_mac[ARP_MAC_BYTES],
 	      struct in_addr address, int wait_ms, uint8_t holder[ARP_MAC_BYTES])
 {
 	struct arp_packet probe = {.operation = OPERATION_REQUEST, .target = address};
-	int64_t start_ms = now_ms();
+	int64_t start_ms = (int64_t)clock_now_ms(CLOCK_MONOTONIC);
 
 	memcpy(probe.sender_mac, own_mac, ARP_MAC_BYTES);
 	memcpy(probe.target_mac, no_mac, ARP_MAC_BYTES);

@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
+
 /* A dump comes in parts of up to 32 KiB (NLMSG_GOODSIZE rounded up by the kernel); never more for
  * one read. */
 #define ANSWER_BYTES 32768
@@ -40,19 +42,11 @@ void netlink_close(struct netlink *netlink)
 	netlink->fd = -1;
 }
 
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* One datagram from the kernel (and nobody else), by the deadline. Its size, or -1. */
 static ssize_t receive(struct netlink *netlink, uint8_t *buffer, size_t bytes, int64_t deadline_ms)
 {
 	for (;;) {
-		int64_t left_ms = deadline_ms - now_ms();
+		int64_t left_ms = deadline_ms - (int64_t)clock_now_ms(CLOCK_MONOTONIC);
 		struct pollfd wait = {.fd = netlink->fd, .events = POLLIN};
 		int ready = poll(&wait, 1, left_ms > 0 ? (int)left_ms : 0);
 		if (ready == 0) {
@@ -91,7 +85,7 @@ int netlink_exchange(struct netlink *netlink, struct netlink_request *request,
 		     netlink_visit_fn *visit, void *context)
 {
 	uint32_t sequence = ++netlink->sequence;
-	int64_t deadline_ms = now_ms() + ANSWER_TIMEOUT_MS;
+	int64_t deadline_ms = (int64_t)clock_now_ms(CLOCK_MONOTONIC) + ANSWER_TIMEOUT_MS;
 	int result = -1;
 
 	if (!netlink_finish(request, sequence)) {
@@ -340,7 +334,7 @@ int netlink_route_add_default(struct netlink *netlink, struct in_addr gateway)
  */
 int netlink_wait_carrier(struct netlink *netlink, int index, int timeout_ms)
 {
-	int64_t deadline_ms = now_ms() + timeout_ms;
+	int64_t deadline_ms = (int64_t)clock_now_ms(CLOCK_MONOTONIC) + timeout_ms;
 	struct netlink asking;
 	struct netlink_link link;
 

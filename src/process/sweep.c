@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/small_file.h"
 
 #define SWEEP_MS	  1500 /* for each way to tell what is of the service */
@@ -235,14 +236,6 @@ static void kill_one(const struct sweep *sweep, const struct process *process, i
 		close(pidfd);
 }
 
-static long elapsed_ms(const struct timespec *since)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (now.tv_sec - since->tv_sec) * 1000 + (now.tv_nsec - since->tv_nsec) / 1000000;
-}
-
 /*
  * Stopped first, all of them, until a look finds no new one: what is stopped does not fork. Only
  * then killed, so that none loses the parent by which it is known while others are still being
@@ -250,11 +243,10 @@ static long elapsed_ms(const struct timespec *since)
  */
 static enum sweep_result kill_all(struct sweep *sweep)
 {
-	struct timespec start;
+	const uint64_t start_ms = clock_now_ms(CLOCK_MONOTONIC);
 	size_t count, before = 0;
 
 	sweep->looks = 0;
-	clock_gettime(CLOCK_MONOTONIC, &start);
 	do {
 		if (!read_table(sweep))
 			return SWEEP_LEFT;
@@ -270,7 +262,7 @@ static enum sweep_result kill_all(struct sweep *sweep)
 		if (signal_number == SIGKILL || count == 0)
 			nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
 		before = count;
-	} while (elapsed_ms(&start) < SWEEP_MS);
+	} while (clock_now_ms(CLOCK_MONOTONIC) - start_ms < SWEEP_MS);
 	return count == 0 ? SWEEP_CLEAN : SWEEP_LEFT;
 }
 
