@@ -1,9 +1,7 @@
 #include "services/database/install.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,6 +12,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/worker/worker.h"
 
 #define STATEMENTS "/usr/share/mysql/"
@@ -104,12 +103,6 @@ static int make_tables(const char *server, const char *settings, const char *fil
 	return status == 0 ? result : -1;
 }
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)
-{
-	(void)st, (void)type, (void)place;
-	return remove(path);
-}
-
 int install_files(const char *server, const char *settings, const char *files)
 {
 	char draft[PATH_MAX / 2];
@@ -117,7 +110,7 @@ int install_files(const char *server, const char *settings, const char *files)
 	if (access(files, F_OK) == 0)
 		return 0;
 	snprintf(draft, sizeof(draft), "%s.new", files);
-	if (nftw(draft, remove_one, 16, FTW_DEPTH | FTW_PHYS) < 0 && errno != ENOENT) {
+	if (tree_remove(AT_FDCWD, draft) < 0) {
 		log_warn("remove %s", draft);
 		return -1;
 	}

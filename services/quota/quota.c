@@ -17,9 +17,9 @@
 #include "src/site/serving.h"
 #include "services/quota/table.h"
 #include "src/site/staging.h"
-#include "src/site/tree.h"
 #include "src/site/owners.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 

@@ -7,7 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "src/site/tree.h"
+#include "src/base/tree.h"
 
 #define CLUSTER_BYTES 4096
 #define SECTOR_BYTES  512

@@ -12,8 +12,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "src/site/tree.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/cli/client.h"
 #include "src/base/unpack.h"
 

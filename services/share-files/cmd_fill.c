@@ -14,10 +14,10 @@
 
 #include "services/share-files/feature.h"
 #include "services/share-files/share-files.h"
-#include "src/site/tree.h"
 #include "services/share-files/upload.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/tree.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 

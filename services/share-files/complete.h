@@ -16,7 +16,7 @@
 
 #include <stdbool.h>
 
-#include "src/site/tree.h"
+#include "src/site/tree_copy.h"
 #include "src/worker/worker.h"
 
 #define COMPLETE_NAME_BYTES (NAME_BYTES + 16) /* of one of these in ROOT/.filling/SHARE */

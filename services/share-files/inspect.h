@@ -5,7 +5,7 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 
-#include "src/site/tree.h"
+#include "src/base/tree.h"
 
 struct inspection {
 	const char *site;

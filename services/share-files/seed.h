@@ -15,7 +15,7 @@
 #define SUPERVISOR_SERVICES_SHARE_FILES_SEED_H
 
 #include "src/site/site.h"
-#include "src/site/tree.h"
+#include "src/site/tree_copy.h"
 
 #define FILLING ".filling" /* beside the shares: what is on its way into them */
 

@@ -21,14 +21,13 @@
 #include "services/share-files/feature.h"
 #include "src/site/serving.h"
 #include "src/site/served.h"
-#include "src/site/tree.h"
 #include "src/site/owners.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/tree.h"
 #include "src/worker/worker.h"
 
-#define DEPTH_MAX 200 /* directories in directories; each takes a descriptor */
-#define LOOK_MS	  200
+#define LOOK_MS 200
 #define STANDBY_MS \
 	60000 /* then it helps: a change that never ends must not keep it from being ready */
 #define STANDBY_LOOK_MS 1000
@@ -76,29 +75,24 @@ static void change_alone(struct change *change, int directory_fd, const char *na
 		close(fd);
 }
 
-/* All that is in an open directory, which is closed. The pages may go on changing it meanwhile. */
+static tree_each change_entry;
+
+/* Everything below a directory; closes `fd`. The site may go on changing it meanwhile. */
 static void change_below(struct change *change, int fd, int depth)
 {
-	DIR *dir = fd < 0 || depth > DEPTH_MAX ? NULL : fdopendir(fd);
+	if ((fd < 0 || tree_close(fd, tree_walk(fd, depth, change, change_entry)) < 0) &&
+	    change->failed++ == 0)
+		log_warn("look into a directory, %d deep", depth);
+}
 
-	if (!dir) {
-		if (depth > DEPTH_MAX)
-			errno = ELOOP;
-		if (change->failed++ == 0)
-			log_warn("look into a directory, %d deep", depth);
-		if (fd >= 0)
-			close(fd);
-		return;
-	}
-	for (struct dirent *entry; (entry = readdir(dir));) {
-		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-		    (depth == 0 && strcmp(entry->d_name, SESSIONS) == 0))
-			continue;
-		const int below = change_one(change, dirfd(dir), entry->d_name);
-		if (below >= 0)
-			change_below(change, tree_close(below, tree_open(below, ".")), depth + 1);
-	}
-	closedir(dir);
+static int change_entry(void *change, int fd, const char *name, int depth)
+{
+	if (depth == 0 && strcmp(name, SESSIONS) == 0)
+		return 0;
+	const int below = change_one(change, fd, name);
+	if (below >= 0)
+		change_below(change, below, depth + 1);
+	return 0;
 }
 
 /* The site's door. One that belongs to somebody else stays as it is: its pages could not get in. */

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "services/share-files/share-files.h"
-#include "src/site/tree.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/tree.h"
 #include "src/worker/worker.h"
 
 #define PREFIX ".nfs"
@@ -43,31 +43,32 @@ static bool delete_one(int fd, const char *name, const struct sweep_request *req
 	       unlinkat(fd, name, 0) == 0;
 }
 
-/* Only names are looked at, and what is behind those few: each file more would be a lock more. */
-static unsigned long sweep(int fd, const struct sweep_request *request, int depth)
-{
-	DIR *dir = fd < 0 || depth > TREE_DEPTH_MAX ? NULL : fdopendir(fd);
-	unsigned long deleted = 0;
+struct sweep {
+	const struct sweep_request *request;
+	unsigned long deleted;
+};
 
-	if (!dir) {
-		if (fd >= 0)
-			close(fd);
-		return 0;
+/* Only names are looked at, and what is behind those few: each file more would be a lock more. */
+static int sweep_entry(void *owner, int fd, const struct dirent *entry, int depth)
+{
+	struct sweep *sweep = owner;
+
+	if (entry->d_type == DT_DIR) {
+		const int below = tree_open(fd, entry->d_name);
+		if (below >= 0)
+			tree_close(below, tree_walk_entries(below, depth + 1, sweep, sweep_entry));
+	} else if (is_left_over(entry->d_name)) {
+		sweep->deleted += delete_one(fd, entry->d_name, sweep->request);
 	}
-	for (struct dirent *entry; (entry = readdir(dir));) {
-		if (entry->d_type == DT_DIR && strcmp(entry->d_name, ".") != 0 &&
-		    strcmp(entry->d_name, "..") != 0)
-			deleted += sweep(tree_open(fd, entry->d_name), request, depth + 1);
-		else if (is_left_over(entry->d_name))
-			deleted += delete_one(fd, entry->d_name, request);
-	}
-	closedir(dir);
-	return deleted;
+	return 0;
 }
 
 unsigned long sweep_tree(int fd, const struct sweep_request *request)
 {
-	return sweep(tree_open(fd, "."), request, 0);
+	struct sweep sweep = {request, 0};
+
+	tree_walk_entries(fd, 0, &sweep, sweep_entry);
+	return sweep.deleted;
 }
 
 int sweep_serve(int client, const char *directory)

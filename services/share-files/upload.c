@@ -26,7 +26,7 @@
 #include "services/share-files/seed.h"
 #include "src/site/served.h"
 #include "src/site/staging.h"
-#include "src/site/tree.h"
+#include "src/site/tree_copy.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"

@@ -17,6 +17,7 @@
 
 #include "services/share/cachefiles.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 
 #define BATCH	  64 /* files culled a walk */
 #define DEPTH_MAX 8  /* the kernel's tree: cache/VOLUME/@XX/FILE */
@@ -74,27 +75,26 @@ static void consider(struct batch *batch, const char *path, struct age age)
 	snprintf(batch->oldest[place].path, sizeof(batch->oldest[place].path), "%s", path);
 }
 
-static void walk(struct batch *batch, const char *directory, int depth)
-{
-	DIR *dir = opendir(directory);
-	struct dirent *entry;
+struct walk {
+	struct batch *batch;
+	const char *directory; /* the path of the directory that is being read */
+};
 
-	if (dir == NULL)
-		return;
-	while ((entry = readdir(dir)) != NULL) {
-		char path[PATH_MAX];
-		struct stat status;
-		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-			continue;
-		int length = snprintf(path, sizeof(path), "%s/%s", directory, entry->d_name);
-		if (length < 0 || (size_t)length >= sizeof(path) || lstat(path, &status) < 0)
-			continue;
-		if (S_ISDIR(status.st_mode) && depth < DEPTH_MAX)
-			walk(batch, path, depth + 1);
-		else if (S_ISREG(status.st_mode))
-			consider(batch, path, (struct age){status.st_atim, status.st_ino});
-	}
-	closedir(dir);
+static int visit(void *owner, int fd, const char *name, int depth)
+{
+	const struct walk *walk = owner;
+	char path[PATH_MAX];
+	struct stat status;
+	const int length = snprintf(path, sizeof(path), "%s/%s", walk->directory, name);
+
+	if (length < 0 || (size_t)length >= sizeof(path) ||
+	    fstatat(fd, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
+		return 0;
+	if (S_ISDIR(status.st_mode) && depth < DEPTH_MAX)
+		tree_walk_below(fd, name, depth, &(struct walk){walk->batch, path}, visit);
+	else if (S_ISREG(status.st_mode))
+		consider(walk->batch, path, (struct age){status.st_atim, status.st_ino});
+	return 0;
 }
 
 /* True: the kernel removed it. */
@@ -148,7 +148,7 @@ bool cachefiles_cull(int device, const char *directory)
 	snprintf(top, sizeof(top), "%s/cache", directory);
 	do {
 		batch.count = 0;
-		walk(&batch, top, 0);
+		tree_walk_below(AT_FDCWD, top, -1, &(struct walk){&batch, top}, visit);
 		qsort(batch.oldest, batch.count, sizeof(batch.oldest[0]), by_use);
 		for (size_t i = 0; i < batch.count && wanted; i++) {
 			batch.after = batch.oldest[i].age;

@@ -16,6 +16,7 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 
 #define TREES_MAX   64	 /* supervisors that share one parent cgroup (tests, containers) */
 #define KILL_ROUNDS 64	 /* of the fallback: each ends every process that it saw */
@@ -220,28 +221,22 @@ static bool is_slice(const char *name)
 }
 
 /* The cgroups of services that have ended; one with processes in it stays. */
-static void remove_empty(int tree_fd, const char *below)
+static int remove_empty(void *owner, int fd, const struct dirent *entry, int depth)
 {
-	int fd =
-		openat(tree_fd, below, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* closed by closedir */
-	DIR *directory = fd < 0 ? NULL : fdopendir(fd);
-	if (!directory)
-		return;
-	for (struct dirent *entry; (entry = readdir(directory));) {
-		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
-			continue;
-		if (is_slice(entry->d_name))
-			remove_empty(tree_fd, entry->d_name);
-		unlinkat(fd, entry->d_name, AT_REMOVEDIR);
-	}
-	closedir(directory);
+	if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
+		return 0;
+	const int slice = is_slice(entry->d_name) ? tree_open(fd, entry->d_name) : -1;
+	if (slice >= 0)
+		tree_close(slice, tree_walk_entries(slice, depth + 1, owner, remove_empty));
+	unlinkat(fd, entry->d_name, AT_REMOVEDIR);
+	return 0;
 }
 
 void cgroup_tree_close(struct cgroup_tree *tree)
 {
 	if (tree->fd < 0)
 		return;
-	remove_empty(tree->fd, ".");
+	tree_walk_entries(tree->fd, 0, NULL, remove_empty);
 	unlinkat(tree->parent_fd, tree->name, AT_REMOVEDIR);
 	close(tree->fd);
 	tree->fd = -1;

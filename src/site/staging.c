@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "src/site/tree.h"
+#include "src/site/tree_copy.h"
 
 #define STAGING_OFFSET 100000 /* above all sites' users */
 #define BLOCK_BYTES    512    /* of st_blocks */

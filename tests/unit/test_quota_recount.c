@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "services/quota/correction.h"
-#include "src/site/tree.h"
+#include "src/base/tree.h"
 
 static char root[64];
 

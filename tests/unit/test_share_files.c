@@ -24,7 +24,7 @@
 #include "services/share-files/seed.h"
 #include "src/site/staging.h"
 #include "services/share-files/sweep.h"
-#include "src/site/tree.h"
+#include "src/site/tree_copy.h"
 
 static char root[] = "/tmp/test-share-files-XXXXXX";
 static struct tree_owner me;
