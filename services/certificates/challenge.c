@@ -10,6 +10,7 @@
 
 #include "services/certificates/order.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
 #include "src/syntax/lines.h"
 
 #define BASE64URL ALPHANUMERIC "_-"
@@ -29,21 +30,17 @@ void challenge_withdraw(struct challenge *challenge)
 static bool publish(struct challenge *challenge, const char *token, const char *response)
 {
 	char *path = challenge->path, draft[PAIR_PATH_BYTES];
-	const size_t length = strlen(response);
+	const struct replace_options options = {.draft = draft, .mode = 0644, .ignore_umask = true};
 
 	snprintf(draft, sizeof(draft), "%s/" CHALLENGE_FOLDER, challenge->store);
 	mkdir(draft, 0700);
 	chmod(draft, 0755); /* for lighttpd */
 	snprintf(draft, sizeof(draft), "%s/" CHALLENGE_FOLDER "/.new", challenge->store);
 	snprintf(path, PAIR_PATH_BYTES, "%s/" CHALLENGE_FOLDER "/%.200s", challenge->store, token);
-	const int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-	const bool good = fd >= 0 && write(fd, response, length) == (ssize_t)length &&
-			  fchmod(fd, 0644) == 0 && rename(draft, path) == 0;
-	if (!good)
-		log_warn("write %s", path);
-	if (fd >= 0)
-		close(fd);
-	return good;
+	if (replace_file(AT_FDCWD, path, response, strlen(response), &options) == 0)
+		return true;
+	log_warn("write %s", path);
+	return false;
 }
 
 bool challenge_handle(struct challenge *challenge, struct challenge_request *request)

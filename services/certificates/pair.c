@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/replace.h"
 #include "src/syntax/lines.h"
 #include "src/worker/worker.h"
 
@@ -126,20 +127,15 @@ bool pair_covers(const struct pair *pair, const char *host)
 
 int pair_write(const char *path, const char *text, size_t length, gid_t group)
 {
-	char draft[PAIR_PATH_BYTES + 4];
+	const struct replace_options options = {.mode = group ? 0640 : 0600,
+						.ignore_umask = group != 0,
+						.group = group,
+						.sync = true};
 
-	snprintf(draft, sizeof(draft), "%s.new", path);
-	unlink(draft);
-	const int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	const bool good =
-		fd >= 0 && write(fd, text, length) == (ssize_t)length &&
-		(group == 0 || (fchown(fd, (uid_t)-1, group) == 0 && fchmod(fd, 0640) == 0)) &&
-		fsync(fd) == 0 && rename(draft, path) == 0;
-	if (!good)
-		log_warn("write %s", path);
-	if (fd >= 0)
-		close(fd);
-	return good ? 0 : -1;
+	if (replace_file(AT_FDCWD, path, text, length, &options) == 0)
+		return 0;
+	log_warn("write %s", path);
+	return -1;
 }
 
 /* A new key, and behind it a request for these names, or a self-signed certificate. NULL: failed. */

@@ -12,6 +12,7 @@
 #include "services/database/dump.h"
 #include "src/site/served.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
 #include "src/base/small_file.h"
 #include "src/worker/worker.h"
 
@@ -94,16 +95,12 @@ static bool read_environment(const char *site, char name[DATABASE_NAME_BYTES])
 }
 
 /* Follows no link, and leaves either the old file or the whole new one. -1 with errno. */
-static int replace_file(int folder, const char *draft, const char *file, const char *text)
+static int replace_text(int folder, const char *draft, const char *file, const char *text)
 {
-	unlinkat(folder, draft, 0);
-	const int fd = openat(folder, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-	if (fd < 0)
-		return -1;
-	const bool written =
-		fchmod(fd, 0644) == 0 && dprintf(fd, "%s\n", text) > 0 && fsync(fd) == 0;
-	close(fd);
-	return written ? renameat(folder, draft, folder, file) : -1;
+	const struct replace_options options = {
+		.draft = draft, .mode = 0644, .ignore_umask = true, .sync = true};
+
+	return replace_file(folder, file, text, strlen(text), &options);
 }
 
 int name_publish(const char *data, const char *site, const char *name)
@@ -124,7 +121,9 @@ int name_publish(const char *data, const char *site, const char *name)
 	close(top);
 	if (folder < 0)
 		return -1;
-	const int result = replace_file(folder, NAME_DRAFT, NAME_FILE, name);
+	char line[DATABASE_NAME_BYTES + 1];
+	snprintf(line, sizeof(line), "%s\n", name);
+	const int result = replace_text(folder, NAME_DRAFT, NAME_FILE, line);
 	close(folder);
 	return result;
 }
@@ -153,8 +152,8 @@ static int write_environment(const char *site, const char *name)
 	const int folder = open(ENVIRONMENTS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	snprintf(draft, sizeof(draft), ".%s", site);
-	snprintf(text, sizeof(text), "DB_NAME=%s\nDB_USER=%s", name, name);
-	const int result = folder < 0 ? -1 : replace_file(folder, draft, site, text);
+	snprintf(text, sizeof(text), "DB_NAME=%s\nDB_USER=%s\n", name, name);
+	const int result = folder < 0 ? -1 : replace_text(folder, draft, site, text);
 	if (result < 0)
 		log_warn("write " ENVIRONMENTS "/%s", site);
 	if (folder >= 0)

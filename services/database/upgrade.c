@@ -17,6 +17,7 @@
 
 #include "services/database/client.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
 #include "src/base/socket.h"
 #include "src/worker/worker.h"
 
@@ -60,24 +61,17 @@ static struct version read_version(const char *directory)
 /* On disk when it returns. */
 static int write_version(const char *directory, const struct version *version)
 {
-	char path[PATH_MAX], draft[PATH_MAX];
+	const struct replace_options options = {.mode = 0666, .sync = true};
+	char path[PATH_MAX], text[64];
 
 	snprintf(path, sizeof(path), "%s/version", directory);
-	snprintf(draft, sizeof(draft), "%s/version.new", directory);
-	FILE *file = fopen(draft, "we");
-	bool good = file && fprintf(file, "%u.%u %" PRId64 "\n", version->major, version->minor,
-				    version->program) > 0;
-	good = good && fflush(file) == 0 && fsync(fileno(file)) == 0;
-	if (file)
-		fclose(file);
-	good = good && rename(draft, path) == 0;
-	int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	good = good && fsync(folder) == 0;
-	if (!good)
-		log_warn("write %s", path);
-	if (folder >= 0)
-		close(folder);
-	return good ? 0 : -1;
+	snprintf(text, sizeof(text), "%u.%u %" PRId64 "\n", version->major, version->minor,
+		 version->program);
+	if (replace_file(AT_FDCWD, path, text, strlen(text), &options) == 0 &&
+	    replace_sync_directory(directory) == 0)
+		return 0;
+	log_warn("write %s", path);
+	return -1;
 }
 
 static int ask_version(const char *server, struct version *version)

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -13,6 +14,7 @@
 
 #include "src/base/clock.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
 
 #define INODE_BYTES 4096 /* OCFS2 has a block for each file */
 #define IDLE_MS	    3000
@@ -125,10 +127,11 @@ void usage_measure(const char *directory, struct server_view *view)
 
 static void grant_allowances(const char *directory, struct server_view *view, const char *path)
 {
-	char draft[PATH_MAX + 8];
+	const struct replace_options options = {.mode = 0666, .sync = true};
+	char *text = NULL;
+	size_t size = 0;
+	FILE *file = open_memstream(&text, &size);
 
-	snprintf(draft, sizeof(draft), "%s.new", path);
-	FILE *file = fopen(draft, "we");
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		const struct database_files files = scan(directory, site->name);
@@ -140,10 +143,9 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 		if (file)
 			fprintf(file, "%s %" PRIu64 "\n", limits_site_name(site), doubled);
 	}
-	if (!file || fflush(file) != 0 || fsync(fileno(file)) < 0 || rename(draft, path) < 0)
+	if (!file || fclose(file) != 0 || replace_file(AT_FDCWD, path, text, size, &options) < 0)
 		log_warn("write %s", path);
-	if (file)
-		fclose(file);
+	free(text);
 }
 
 void usage_load_allowances(const char *directory, struct server_view *view)

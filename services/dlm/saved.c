@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/replace.h"
 
 #define PATH_BYTES (sizeof(SAVED_DIRECTORY) + 2 + WIRE_LOCKSPACE_BYTES)
 #define NEW_PATH   SAVED_DIRECTORY "/.new"
@@ -24,20 +25,10 @@ int saved_write(const struct wire_message *message)
 		log_warn("make " SAVED_DIRECTORY);
 		return -1;
 	}
-	int fd = open(NEW_PATH, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0) {
-		log_warn("open " NEW_PATH);
-		return -1;
-	}
-	const bool written = write(fd, bytes, sizeof(bytes)) == (ssize_t)sizeof(bytes);
-	if (!written)
-		log_warn("write " NEW_PATH);
-	close(fd);
-	if (!written)
-		return -1;
-	if (rename(NEW_PATH, path) == 0)
+	if (replace_file(AT_FDCWD, path, bytes, sizeof(bytes),
+			 &(struct replace_options){.draft = NEW_PATH, .mode = 0600}) == 0)
 		return 0;
-	log_warn("rename " NEW_PATH " to %s", path);
+	log_warn("write %s", path);
 	return -1;
 }
 

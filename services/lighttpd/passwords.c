@@ -12,16 +12,17 @@
  * alone that are tried within some two milliseconds: all that htpasswd(1) makes by itself.
  */
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "services/certificates/pair.h"
 #include "services/lighttpd/feature.h"
 #include "services/lighttpd/site.h"
 #include "src/site/served.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
 #include "src/base/small_file.h"
 #include "src/worker/worker.h"
 
@@ -89,16 +90,20 @@ static size_t copy(const struct passwords *passwords, const struct cluster_share
 {
 	static char text[TEXT_BYTES], taken[TEXT_BYTES], before[TEXT_BYTES];
 	const char *file = web_site(share)->passwords.word[index + 1];
-	char name[SITE_FILE_BYTES], path[PAIR_PATH_BYTES];
+	char name[SITE_FILE_BYTES], path[PATH_MAX];
 	size_t others;
 
 	site_password_file(name, share, index);
 	snprintf(path, sizeof(path), "%s/%s", passwords->place, name);
 	read_file(root, file, text);
 	const size_t count = take_lines(text, taken, &others);
-	if ((small_file_read(AT_FDCWD, path, before, sizeof(before)) < 0 ||
-	     strcmp(before, taken) != 0) &&
-	    pair_write(path, taken, strlen(taken), 0) == 0)
+	if (small_file_read(AT_FDCWD, path, before, sizeof(before)) >= 0 &&
+	    strcmp(before, taken) == 0)
+		return count;
+	if (replace_file(AT_FDCWD, path, taken, strlen(taken),
+			 &(struct replace_options){.mode = 0600, .sync = true}) < 0)
+		log_warn("write %s", path);
+	else
 		log_info("%s: %s has %zu passwords that count, %zu that do not", share->name, file,
 			 count, others);
 	return count;

@@ -38,6 +38,7 @@
 #include "services/nfsd/rpcbind.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/replace.h"
 #include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
@@ -60,19 +61,6 @@ struct server {
 	bool ended;	  /* by us: the kernel has been told */
 	uint64_t read_ms; /* how long the reading took */
 };
-
-/* fsync(2) of what the directory `path` names. */
-static int sync_directory(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int result = fd < 0 ? -1 : fsync(fd);
-
-	if (result < 0)
-		log_warn("fsync %s", path);
-	if (fd >= 0)
-		close(fd);
-	return result;
-}
 
 static int make_directory(const char *path)
 {
@@ -103,23 +91,14 @@ static int transfer(int fd, uint8_t *bytes, size_t length, off_t at, bool write_
 /* Under its own name only when whole and on disk. */
 static int create_file(const char *path, const char *directory, uint8_t *image)
 {
-	char draft[DIRECTORY_BYTES + 32];
+	const struct replace_options options = {.mode = 0600, .sync = true};
 
-	snprintf(draft, sizeof(draft), "%s.new", path);
 	records_make(image);
-	int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0) {
-		log_warn("create %s", draft);
-		return -1;
-	}
-	int result = transfer(fd, image, RECORDS_BYTES, 0, true);
-	if (result == 0)
-		result = fsync(fd);
-	if (close(fd) < 0 || result < 0 || rename(draft, path) < 0) {
-		log_warn("write %s", path);
-		return -1;
-	}
-	return sync_directory(directory);
+	if (replace_file(AT_FDCWD, path, image, RECORDS_BYTES, &options) == 0 &&
+	    replace_sync_directory(directory) == 0)
+		return 0;
+	log_warn("write %s", path);
+	return -1;
 }
 
 /*

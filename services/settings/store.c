@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/replace.h"
 #include "src/syntax/file.h"
 
 #define SUFFIX	".tar"
@@ -71,35 +72,6 @@ char *store_read(const char *directory, int64_t number, size_t *bytes)
 	return copy;
 }
 
-static int write_whole(const char *path, const char *archive, size_t bytes)
-{
-	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	ssize_t n = -1;
-
-	if (fd < 0)
-		return -1;
-	do
-		n = write(fd, archive, bytes);
-	while (n < 0 && errno == EINTR);
-	if (n >= 0 && (size_t)n < bytes)
-		errno = ENOSPC;
-	const bool good = n == (ssize_t)bytes && fsync(fd) == 0;
-	const int saved = errno;
-	close(fd);
-	errno = saved;
-	return good ? 0 : -1;
-}
-
-static void sync_directory(const char *directory)
-{
-	const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	if (fd >= 0) {
-		fsync(fd);
-		close(fd);
-	}
-}
-
 static void forget_old(const char *directory)
 {
 	int64_t number = INT64_MAX;
@@ -134,13 +106,14 @@ int store_add(const char *directory, int64_t newest, int64_t number, const char 
 	      size_t bytes)
 {
 	char draft[PATH_MAX], path[PATH_MAX], held[PATH_MAX];
+	const struct replace_options options = {.draft = draft, .mode = 0600, .sync = true};
 
 	snprintf(draft, sizeof(draft), "%s/.new", directory);
 	snprintf(held, sizeof(held), "%s/.lock", directory);
 	path_of(path, directory, number);
 	if (lock(held) < 0)
 		return -1;
-	int result = write_whole(draft, archive, bytes);
+	int result = replace_write_draft(AT_FDCWD, archive, bytes, &options);
 	if (result == 0 && store_newest(directory, INT64_MAX) != newest) {
 		errno = ESTALE;
 		result = -1;
@@ -149,7 +122,7 @@ int store_add(const char *directory, int64_t newest, int64_t number, const char 
 	const int saved = errno;
 	if (result == 0) {
 		forget_old(directory);
-		sync_directory(directory);
+		replace_sync_directory(directory);
 	} else {
 		unlink(draft);
 	}

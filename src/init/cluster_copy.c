@@ -5,23 +5,9 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "src/base/log.h"
-
-static int write_file(const char *path, const struct config *config)
-{
-	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-	const size_t size = config->cluster_size;
-
-	if (fd < 0)
-		return -1;
-	const ssize_t n = write(fd, config->cluster_text, size);
-	const int saved = n >= 0 ? ENOSPC : errno;
-	close(fd);
-	errno = saved;
-	return n == (ssize_t)size ? 0 : -1;
-}
+#include "src/base/replace.h"
 
 void cluster_copy_write(const struct supervisor *sv)
 {
@@ -36,6 +22,7 @@ void cluster_copy_write(const struct supervisor *sv)
 	}
 	snprintf(draft, sizeof(draft), "%s/" CLUSTER_COPY "/new", sv->run_dir);
 	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/cluster.conf", sv->run_dir);
-	if (write_file(draft, sv->config) < 0 || rename(draft, path) < 0)
+	if (replace_file(AT_FDCWD, path, sv->config->cluster_text, sv->config->cluster_size,
+			 &(struct replace_options){.draft = draft, .mode = 0644}) < 0)
 		log_warn("write %s", path);
 }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/replace.h"
 #include "src/process/text.h"
 
 /* Beside its place first, then renamed: a pool's members write the same file at the same time, and
@@ -24,26 +25,7 @@ int template_write(const struct template_def *template, const char *service)
 		errno = ENAMETOOLONG;
 		return -1;
 	}
-	unlink(beside);
-	int fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return -1;
-	size_t done = 0;
-	while (done < template->size) {
-		ssize_t n = write(fd, template->text + done, template->size - done);
-		if (n < 0 && errno != EINTR)
-			break;
-		if (n > 0)
-			done += (size_t)n;
-	}
-	if (done == template->size && fchmod(fd, 0644) == 0 &&
-	    rename(beside, template->path) == 0) {
-		close(fd);
-		return 0;
-	}
-	int error = errno;
-	close(fd);
-	unlink(beside);
-	errno = error;
-	return -1;
+	const struct replace_options options = {
+		.draft = beside, .mode = 0644, .ignore_umask = true};
+	return replace_file(AT_FDCWD, template->path, template->text, template->size, &options);
 }

@@ -1,0 +1,35 @@
+/*
+ * Replaces a file so that a reader sees either the old file or the whole new one: the data goes to
+ * a draft, which is then renamed.
+ *
+ * Relative paths start at `directory` (openat(2)). A symbolic link at the draft's or the file's
+ * name is replaced, never followed. All functions return 0, or -1 with errno, and log nothing.
+ *
+ * For seccomp filters: they call unlinkat, openat, write, close and renameat, and fchown, fchmod
+ * and fsync only where an option asks for it.
+ */
+#ifndef SUPERVISOR_BASE_REPLACE_H
+#define SUPERVISOR_BASE_REPLACE_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct replace_options {
+	const char *draft; /* on the file's filesystem, with one writer at a time; NULL: PATH.new */
+	mode_t mode;
+	bool ignore_umask;
+	gid_t group; /* 0: the default group */
+	/* fsync(2) before the rename: a power cut then leaves no partial file. For the new name to
+	 * survive a power cut, also call replace_sync_directory(). */
+	bool sync;
+};
+
+/* After a failure the old file is unchanged and the draft is removed. */
+int replace_file(int directory, const char *path, const void *data, size_t size,
+		 const struct replace_options *options);
+/* Writes only options->draft, for a caller that checks something before it renames the draft. */
+int replace_write_draft(int directory, const void *data, size_t size,
+			const struct replace_options *options);
+int replace_sync_directory(const char *path);
+
+#endif
