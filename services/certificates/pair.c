@@ -10,8 +10,8 @@
 
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/base/subprocess.h"
 #include "src/syntax/lines.h"
-#include "src/worker/worker.h"
 
 #define OPENSSL		"/usr/bin/openssl"
 #define COMMON_NAME_MAX 64     /* RFC 5280 */
@@ -34,7 +34,8 @@ static char *ask(struct arena *arena, const char *const argument[])
 {
 	char *text = arena_alloc(arena, PAIR_BYTES_MAX);
 
-	return text && worker_ask((char *const *)(uintptr_t)argument, text, PAIR_BYTES_MAX) == 0
+	return text && subprocess_capture_quietly((char *const *)(uintptr_t)argument, text,
+						  PAIR_BYTES_MAX) == 0
 		       ? text
 		       : NULL;
 }

@@ -14,6 +14,7 @@
 
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/subprocess.h"
 #include "src/process/landlock.h"
 
 #define UACME "/usr/bin/uacme"
@@ -76,23 +77,29 @@ static int confine(void)
 	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 }
 
-static _Noreturn void execute(const struct order *order, const char *const argument[], int output,
-			      int hook)
+static int prepare_uacme(const void *hook)
 {
-	const char *all[8 + UACME_ARGUMENTS_MAX + 1] = {UACME, "-y",	     "-a", order->authority,
-							"-c",  (UACME_WORK), "-h", (HOOK)};
 	/* They may have each other's numbers. */
 	const int program = fcntl(open("/proc/self/exe", O_RDONLY | O_CLOEXEC), F_DUPFD_CLOEXEC,
 				  PROGRAM_FD + 1);
-	const int socket = fcntl(hook, F_DUPFD_CLOEXEC, PROGRAM_FD + 1);
+	const int socket = fcntl(*(const int *)hook, F_DUPFD_CLOEXEC, PROGRAM_FD + 1);
+
+	return dup2(socket, CHALLENGE_SOCKET) < 0 || dup2(program, PROGRAM_FD) < 0 ? -1 : confine();
+}
+
+static pid_t start_uacme(const struct order *order, const char *const argument[], int output,
+			 int hook)
+{
+	const char *all[8 + UACME_ARGUMENTS_MAX + 1] = {UACME, "-y",	     "-a", order->authority,
+							"-c",  (UACME_WORK), "-h", (HOOK)};
 
 	for (size_t i = 0; i < UACME_ARGUMENTS_MAX && argument[i]; i++)
 		all[8 + i] = argument[i];
-	if (dup2(output, 1) == 1 && dup2(output, 2) == 2 && dup2(socket, CHALLENGE_SOCKET) >= 0 &&
-	    dup2(program, PROGRAM_FD) >= 0 && confine() == 0)
-		execv(UACME, (char *const *)(uintptr_t)all);
-	log_warn("run " UACME);
-	_exit(127);
+	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)all,
+						     .output = output,
+						     .errors = output,
+						     .prepare = prepare_uacme,
+						     .context = &hook});
 }
 
 /* False: at its end. */
@@ -136,16 +143,16 @@ static bool attend(const struct order *order, int output, int hook, struct uacme
 	return !running;
 }
 
+static int become_user_and_kill(const void *pid)
+{
+	return become_user() < 0 || kill(*(const pid_t *)pid, SIGKILL) < 0;
+}
+
 /* The service has no capability to signal another user's process. */
 static void kill_as_user(pid_t pid)
 {
-	const pid_t helper = fork();
-
-	if (helper == 0)
-		_exit(become_user() < 0 || kill(pid, SIGKILL) < 0);
-	if (helper < 0)
+	if (subprocess_wait(subprocess_call(become_user_and_kill, &pid)) < 0)
 		fatal("end " UACME);
-	waitpid(helper, NULL, 0);
 }
 
 /* Its output ends a moment before it does. One that goes on without any is not waited for. */
@@ -169,10 +176,9 @@ bool uacme_run(const struct order *order, const char *const argument[], struct u
 
 	result->output[0] = '\0';
 	if (pipe2(output, O_CLOEXEC) < 0 ||
-	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, hook) < 0 || (pid = fork()) < 0)
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, hook) < 0 ||
+	    (pid = start_uacme(order, argument, output[1], hook[1])) < 0)
 		fatal("start " UACME);
-	if (pid == 0)
-		execute(order, argument, output[1], hook[1]);
 	close(output[1]);
 	close(hook[1]);
 	const bool good = ends_well(pid, attend(order, output[0], hook[0], result));

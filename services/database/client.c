@@ -5,35 +5,27 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
-
-static _Noreturn void become_client(const char *socket, int in, int out)
-{
-	char place[256];
-
-	snprintf(place, sizeof(place), "--socket=%s", socket);
-	signal(SIGPIPE, SIG_DFL);
-	if (dup2(in, 0) == 0 && dup2(out, 1) == 1)
-		execl(CLIENT, CLIENT, "--no-defaults", place, "--user=root", "--batch",
-		      "--skip-column-names", "--unbuffered", (char *)NULL);
-	log_warn("run " CLIENT);
-	_exit(127);
-}
+#include "src/base/subprocess.h"
 
 int client_open(struct client *client, const char *socket)
 {
+	char place[256];
+	const char *const argument[] = {
+		CLIENT,	   "--no-defaults",	  place,	  "--user=root",
+		"--batch", "--skip-column-names", "--unbuffered", NULL};
 	int in[2] = {-1, -1}, out[2] = {-1, -1};
 
-	if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 || (client->pid = fork()) < 0) {
+	snprintf(place, sizeof(place), "--socket=%s", socket);
+	if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 ||
+	    (client->pid = client_run(in[0], out[1], argument)) < 0) {
 		log_warn("start " CLIENT);
 		return -1;
 	}
-	if (client->pid == 0)
-		become_client(socket, in[0], out[1]);
 	signal(SIGPIPE, SIG_IGN); /* that it has ended is seen where it would answer */
 	close(in[0]);
 	close(out[1]);
@@ -46,8 +38,7 @@ void client_close(struct client *client)
 {
 	fclose(client->to);
 	close(client->from);
-	while (waitpid(client->pid, NULL, 0) < 0 && errno == EINTR)
-		;
+	subprocess_wait(client->pid);
 }
 
 int client_answer(struct client *client, char *line, size_t bytes, int stop, int ms)
@@ -76,26 +67,38 @@ int client_answer(struct client *client, char *line, size_t bytes, int stop, int
 	return 1;
 }
 
+static int restore_sigpipe(const void *unused)
+{
+	(void)unused;
+	signal(SIGPIPE, SIG_DFL);
+	return 0;
+}
+
 pid_t client_run(int in, int out, const char *const argument[])
 {
-	pid_t pid = fork();
+	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)argument,
+						     .input = in,
+						     .output = out,
+						     .prepare = restore_sigpipe});
+}
 
-	if (pid != 0)
-		return pid;
-	signal(SIGPIPE, SIG_DFL);
-	if (dup2(in, 0) == 0 && dup2(out, 1) == 1)
-		execv(argument[0], (char *const *)(uintptr_t)argument);
-	log_warn("run %s", argument[0]);
-	_exit(127);
+static int hide_supervisor(const void *unused)
+{
+	(void)unused;
+	unsetenv("LISTEN_FDS");
+	unsetenv("NOTIFY_SOCKET");
+	return 0;
+}
+
+pid_t client_run_server(int in, char *const argument[])
+{
+	return subprocess_start(
+		&(struct subprocess){.argv = argument, .input = in, .prepare = hide_supervisor});
 }
 
 bool client_ended_well(pid_t pid)
 {
-	int status = -1;
-
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return status == 0;
+	return subprocess_wait(pid) == 0;
 }
 
 char *client_printable(char *text)

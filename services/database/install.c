@@ -1,17 +1,17 @@
 #include "services/database/install.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/database/client.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/base/tree.h"
 #include "src/worker/worker.h"
 
@@ -54,27 +54,23 @@ static int copy(FILE *to, const char *name)
 static FILE *begin_server(const char *server, const char *settings, const char *files, pid_t *pid)
 {
 	char defaults[PATH_MAX], data[PATH_MAX];
+	/* After a power cut the installation starts again, so only its end must be on disk. */
+	const char *const argument[] = {server,
+					defaults,
+					"--bootstrap",
+					data,
+					"--innodb-flush-log-at-trx-commit=0",
+					"--innodb-doublewrite=0",
+					"--innodb-fast-shutdown=1",
+					NULL};
 	int in[2];
 
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
 	snprintf(data, sizeof(data), "--datadir=%s", files);
-	if (pipe2(in, O_CLOEXEC) < 0 || (*pid = fork()) < 0) {
+	if (pipe2(in, O_CLOEXEC) < 0 ||
+	    (*pid = client_run_server(in[0], (char *const *)(uintptr_t)argument)) < 0) {
 		log_warn("start %s", server);
 		return NULL;
-	}
-	if (*pid == 0) {
-		/* Power that fails meanwhile costs another beginning, not a table; but all must be
-		 * in place at the end. */
-		static const char *const hurry[] = {"--innodb-flush-log-at-trx-commit=0",
-						    "--innodb-doublewrite=0",
-						    "--innodb-fast-shutdown=1"};
-		unsetenv("LISTEN_FDS");
-		unsetenv("NOTIFY_SOCKET");
-		if (dup2(in[0], 0) == 0)
-			execl(server, server, defaults, "--bootstrap", data, hurry[0], hurry[1],
-			      hurry[2], (char *)NULL);
-		log_warn("run %s", server);
-		_exit(127);
 	}
 	close(in[0]);
 	return fdopen(in[1], "w");
@@ -83,7 +79,7 @@ static FILE *begin_server(const char *server, const char *settings, const char *
 static int make_tables(const char *server, const char *settings, const char *files)
 {
 	pid_t pid;
-	int status = 0, result = 0;
+	int result = 0;
 	FILE *to = begin_server(server, settings, files, &pid);
 
 	if (!to)
@@ -95,12 +91,11 @@ static int make_tables(const char *server, const char *settings, const char *fil
 		result = copy(to, statements[i]);
 	if (fclose(to) != 0)
 		result = -1;
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	if (status != 0)
-		log_warnx("%s could not make its tables: wait status %#x", server, status);
+	const int code = subprocess_wait(pid);
+	if (code != 0)
+		log_warnx("%s could not make its tables: exit code %d", server, code);
 	signal(SIGPIPE, SIG_DFL);
-	return status == 0 ? result : -1;
+	return code == 0 ? result : -1;
 }
 
 int install_files(const char *server, const char *settings, const char *files)

@@ -20,6 +20,7 @@
 #include "services/database/dump_filter.h"
 #include "services/database/load_input.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/process/landlock.h"
 #include "src/process/restrict.h"
 #include "src/process/seccomp.h"
@@ -167,22 +168,23 @@ static int save_copy(struct load *load)
  * client, --sandbox stops `system`, `source` and `tee`, and this keeps `connect` off the network.
  * With Landlock the client also writes no file. -1 with errno.
  */
-static int confine(void)
+static int confine(const void *unused)
 {
 	const struct cage cage = {
 		.on = 1u << CAGE_FAMILIES, .family = {AF_UNIX}, .family_count = 1};
 	struct sock_filter filter[RESTRICT_MAX];
 
+	(void)unused;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
 		return -1;
 	landlock_read_only();
 	return seccomp_put_on(filter, restrict_program(&cage, filter), false);
 }
 
-static _Noreturn void become_client(const struct load_request *request, int in, int messages)
+static pid_t start_client(const struct load_request *request, int in, int messages)
 {
 	char place[PATH_MAX], user[128], password[128];
-	const char *const environment[] = {password, NULL};
+	char *const environment[] = {password, NULL};
 	/* Strict mode refuses wide tables that the old server had. A site's limit for one statement
 	 * is for its pages. */
 	const char *const argument[] = {
@@ -203,12 +205,12 @@ static _Noreturn void become_client(const struct load_request *request, int in, 
 	snprintf(place, sizeof(place), "--socket=%s", request->socket);
 	snprintf(user, sizeof(user), "--user=%s", request->database);
 	snprintf(password, sizeof(password), "MYSQL_PWD=%s", request->password);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (confine() == 0 && dup2(in, 0) == 0 && dup2(messages, 2) == 2)
-		execve(CLIENT, (char *const *)(uintptr_t)argument,
-		       (char *const *)(uintptr_t)environment);
-	log_warn("run " CLIENT);
-	_exit(127);
+	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)argument,
+						     .environment = environment,
+						     .input = in,
+						     .errors = messages,
+						     .flags = SUBPROCESS_TIED,
+						     .prepare = confine});
 }
 
 /* At the end of its input the client would run half a statement, perhaps one without its WHERE. */
@@ -226,9 +228,7 @@ static bool run_client(struct load *load, char *said, size_t bytes)
 
 	if (pipe2(sql, O_CLOEXEC) < 0 || pipe2(messages, O_CLOEXEC | O_NONBLOCK) < 0)
 		fatal("nothing was loaded: make a pipe");
-	const pid_t client = fork();
-	if (client == 0)
-		become_client(load->request, sql[0], messages[1]);
+	const pid_t client = start_client(load->request, sql[0], messages[1]);
 	FILE *to = client < 0 ? NULL : fdopen(sql[1], "w");
 	if (!to)
 		fatal("nothing was loaded: start " CLIENT);

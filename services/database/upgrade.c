@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -19,6 +18,7 @@
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 
 #define CHECK	    "/usr/bin/mariadb-check"
@@ -79,7 +79,7 @@ static int ask_version(const char *server, struct version *version)
 	char *const argument[] = {(char *)(uintptr_t)server, (char *)(uintptr_t) "--version", NULL};
 	char answer[256];
 
-	const int code = worker_ask(argument, answer, sizeof(answer));
+	const int code = subprocess_capture_quietly(argument, answer, sizeof(answer));
 	const char *number = code == 0 ? strstr(answer, " Ver ") : NULL;
 	if (number && sscanf(number, " Ver %u.%u", &version->major, &version->minor) == 2)
 		return 0;
@@ -122,16 +122,7 @@ static pid_t start_server(const char *server, char *const option[], const char *
 	argument[count++] = (char *)(uintptr_t) "--enforce-storage-engine=";
 	argument[count++] = (char *)(uintptr_t) "--skip-networking";
 	argument[count++] = (char *)(uintptr_t) "--skip-grant-tables";
-	pid_t pid = fork();
-	if (pid != 0)
-		return pid;
-	/* Who waits at the sockets that are open already waits for the next one; and that this one
-	 * ends is not to be told. */
-	unsetenv("LISTEN_FDS");
-	unsetenv("NOTIFY_SOCKET");
-	execv(server, argument);
-	log_warn("run %s", server);
-	_exit(127);
+	return client_run_server(0, argument);
 }
 
 /* False: it has ended before. */

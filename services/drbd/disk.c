@@ -10,13 +10,14 @@
 #include "services/drbd/drbd.h"
 #include "services/drbd/fence_local.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/disks.h"
 #include "src/worker/worker.h"
 
 int drbd_run(const char *what, char *const argv[])
 {
-	int rc = worker_run(argv);
+	int rc = subprocess_run(argv);
 	if (rc < 0)
 		log_warn("%s: run %s", what, argv[0]);
 	else if (rc != 0)

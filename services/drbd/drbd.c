@@ -15,6 +15,7 @@
 #include "services/drbd/fence_local.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/cluster/fence.h"
 #include "src/config/timers.h"
 #include "src/kernel/disks.h"
@@ -86,7 +87,7 @@ static int down(void)
 	if (!state.exists)
 		return 0;
 	for (int i = 0; i < CHANGE_RETRIES; i++) {
-		int rc = worker_run(argv);
+		int rc = subprocess_run(argv);
 		if (rc != CONCURRENT_CHANGE)
 			return rc == 0 ? 0 : -1;
 		pause_ms(RETRY_MS);
@@ -210,7 +211,7 @@ static int up(void)
 /* One try. 0: done; 1: again; -1: refused for a reason that stays (the tool said it). */
 static int change(char *const argv[])
 {
-	int rc = worker_run(argv);
+	int rc = subprocess_run(argv);
 	if (rc == 0)
 		return 0;
 	return rc == CONCURRENT_CHANGE ? 1 : -1;
@@ -378,7 +379,7 @@ static int secondary(void)
 	/* A device that is still open (an unmount just finishing) or a peer that changes too: again
 	 * for some seconds. */
 	for (int i = 0; i < CHANGE_RETRIES; i++) {
-		if (worker_run(argv) == 0)
+		if (subprocess_run(argv) == 0)
 			return 0;
 		pause_ms(RETRY_MS);
 	}

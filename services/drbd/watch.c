@@ -6,42 +6,18 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 
 /* The lines of one change are written in one go: only a very busy machine lets anybody wait. */
 #define REST_MS 1000
 
-extern char **environ;
-
-int drbd_begin(char *const argv[], int *pid_out)
+int drbd_begin(char *const argv[], int *pid)
 {
-	int pipe_fd[2];
-
-	if (pipe2(pipe_fd, O_CLOEXEC) < 0)
-		return -1;
-	pid_t pid = fork();
-	if (pid < 0) {
-		int saved = errno;
-		close(pipe_fd[0]);
-		close(pipe_fd[1]);
-		errno = saved;
-		return -1;
-	}
-	if (pid == 0) {
-		/* events2 never ends by itself: it must not outlive the worker that reads it. */
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		dup2(pipe_fd[1], STDOUT_FILENO);
-		execve(argv[0], argv, environ);
-		log_warn("exec %s", argv[0]);
-		_exit(127);
-	}
-	close(pipe_fd[1]);
-	*pid_out = pid;
-	return pipe_fd[0];
+	/* events2 never ends by itself: it must not outlive the worker that reads it. */
+	return subprocess_open(&(struct subprocess){.argv = argv, .flags = SUBPROCESS_TIED}, pid);
 }
 
 int drbd_watch_open(struct drbd_watch *watch)
@@ -55,29 +31,12 @@ int drbd_watch_open(struct drbd_watch *watch)
 
 int drbd_ask(char *const argv[], char *text, size_t text_bytes)
 {
-	size_t used = 0;
-	ssize_t n = 1;
-	int pid, status, fd = drbd_begin(argv, &pid);
+	const struct subprocess tool = {.argv = argv, .flags = SUBPROCESS_TIED};
+	const int code = subprocess_capture(&tool, text, text_bytes);
 
-	if (fd < 0)
-		return -1;
-	while (used < text_bytes - 1 && n > 0) {
-		n = read(fd, text + used, text_bytes - 1 - used);
-		if (n < 0 && errno == EINTR)
-			n = 1;
-		else if (n > 0)
-			used += (size_t)n;
-	}
-	text[used] = '\0';
-	close(fd);
-	while (waitpid(pid, &status, 0) < 0)
-		if (errno != EINTR)
-			return -1;
-	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
+	if (code > 0)
 		errno = EIO;
-		return -1;
-	}
-	return 0;
+	return code == 0 ? 0 : -1;
 }
 
 int drbd_is_new(void)
@@ -140,8 +99,7 @@ void drbd_watch_close(struct drbd_watch *watch)
 {
 	if (watch->pid > 0) {
 		kill(watch->pid, SIGKILL);
-		while (waitpid(watch->pid, NULL, 0) < 0 && errno == EINTR)
-			;
+		subprocess_wait(watch->pid);
 	}
 	if (watch->fd >= 0)
 		close(watch->fd);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/worker/worker.h"
+#include "src/base/subprocess.h"
 
 #define LIGHTTPD	 "/usr/sbin/lighttpd"
 #define LIGHTTPD_REFUSES 255
@@ -42,7 +42,7 @@ enum trial trial_run(const char *place, const char *const site[], size_t count)
 		log_warn("write %s", file);
 		return TRIAL_NOT_RUN;
 	}
-	const int code = worker_run((char *const *)(uintptr_t)argument);
+	const int code = subprocess_run((char *const *)(uintptr_t)argument);
 	unlink(file);
 	return code == 0 ? TRIAL_PASSED : code == LIGHTTPD_REFUSES ? TRIAL_REFUSED : TRIAL_NOT_RUN;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/process/landlock.h"
 
 #define CURL	   "/usr/bin/curl"
@@ -89,18 +90,23 @@ static int confine_curl(void)
 	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 }
 
-static void run_curl(int message, int settings, int output)
+static int prepare_curl(const void *settings)
+{
+	/* It may be descriptor 3 already, and dup2() would then leave it close-on-exec. */
+	const int copy = fcntl(*(const int *)settings, F_DUPFD_CLOEXEC, 4);
+
+	return dup2(copy, 3) < 0 ? -1 : confine_curl();
+}
+
+static pid_t start_curl(int message, int settings, int output)
 {
 	static char *const argument[] = {CURL, "-q", "-K", SETTINGS, NULL};
 
-	/* They may be each other's numbers. */
-	const int from = fcntl(message, F_DUPFD_CLOEXEC, 4);
-	const int told = fcntl(settings, F_DUPFD_CLOEXEC, 4);
-	const int to = fcntl(output, F_DUPFD_CLOEXEC, 4);
-	if (dup2(from, 0) == 0 && dup2(to, 1) == 1 && dup2(told, 3) == 3 && confine_curl() == 0)
-		execv(CURL, argument);
-	log_warn("run " CURL);
-	_exit(127);
+	return subprocess_start(&(struct subprocess){.argv = argument,
+						     .input = message,
+						     .output = output,
+						     .prepare = prepare_curl,
+						     .context = &settings});
 }
 
 /* A pipe that holds the settings; -1 with errno. */
@@ -166,10 +172,8 @@ enum posted post_send(const struct post *post, int message, size_t length)
 	pid_t pid = -1;
 
 	if (settings < 0 || pipe2(text, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
-	    (pid = fork()) < 0)
+	    (pid = start_curl(text[0], settings, output[1])) < 0)
 		fatal("%s: start " CURL, post->site);
-	if (pid == 0)
-		run_curl(text[0], settings, output[1]);
 	close(settings);
 	close(text[0]);
 	close(output[1]);

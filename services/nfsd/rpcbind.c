@@ -6,11 +6,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 
 #define PORT	    111
 #define LAST_RECORD 0x80000000u
@@ -100,18 +100,13 @@ static _Noreturn void serve(int listener)
 
 void rpcbind_start(void)
 {
-	const pid_t parent = getpid();
 	const int listener = open_listener();
 
 	if (listener < 0)
 		return;
-	const pid_t child = fork();
-	if (child == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		if (getppid() != parent)
-			_exit(0);
+	const pid_t child = subprocess_fork(SUBPROCESS_TIED);
+	if (child == 0)
 		serve(listener);
-	}
 	if (child < 0)
 		log_warn("fork");
 	close(listener);

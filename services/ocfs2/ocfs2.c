@@ -20,6 +20,7 @@
 #include "services/ocfs2/feature.h"
 #include "services/ocfs2/upgrade.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
@@ -82,7 +83,7 @@ static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
 			      DRBD_DEVICE,
 			      NULL};
 	log_info(DRBD_DEVICE " is blank: making an OCFS2 filesystem");
-	int rc = worker_run(argv);
+	int rc = subprocess_run(argv);
 	if (rc < 0)
 		log_warn("run " MKFS);
 	else if (rc != 0)
@@ -220,7 +221,7 @@ static int fsck(void)
 	}
 	close(input[0]);
 	close(input[1]);
-	return worker_run(argv);
+	return subprocess_run(argv);
 }
 
 /* Once it has replayed a journal it begins anew, has forgotten the -F, and ends for want of a

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/worker/worker.h"
 
@@ -111,7 +112,7 @@ static bool is_in_use(const char *device)
 	char answer[512];
 	int slot, node;
 
-	if (worker_ask(argv, answer, sizeof(answer)) != 0)
+	if (subprocess_capture_quietly(argv, answer, sizeof(answer)) != 0)
 		return true;
 	for (const char *line = answer; (line = strchr(line, '\n')); line++)
 		if (sscanf(line, " %d %d", &slot, &node) == 2)
@@ -123,7 +124,7 @@ static int run(const char *program, const char *option, const char *more, const 
 {
 	const char *const argv[] = {program, option, more, device, NULL};
 
-	return worker_run((char *const *)(uintptr_t)argv);
+	return subprocess_run((char *const *)(uintptr_t)argv);
 }
 
 static void tune(const char *option, const char *device, const char *done, const char *failed)

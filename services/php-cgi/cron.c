@@ -22,6 +22,7 @@
 #include "src/base/arena.h"
 #include "src/base/log.h"
 #include "services/php-cgi/crontab.h"
+#include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 
 #define CATCH_UP_S 3600
@@ -44,17 +45,10 @@ struct site {
 	char **php; /* the program and its arguments */
 };
 
-static void run_child(const struct site *site, const struct task *task)
+static int prepare_task(const void *directory)
 {
-	sigset_t none;
-
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("NOTIFY_SOCKET");
-	if (chdir(site->turn.directory) == 0)
-		execv(task->argument.word[0], task->argument.word);
-	log_warn("%s: run %s", task->text, task->argument.word[0]);
-	_exit(127);
+	return chdir(directory);
 }
 
 static void begin(const struct site *site, struct task *task, time_t now)
@@ -65,9 +59,10 @@ static void begin(const struct site *site, struct task *task, time_t now)
 		return;
 	}
 	task->since = now;
-	task->pid = fork();
-	if (task->pid == 0)
-		run_child(site, task);
+	task->pid = subprocess_start(&(struct subprocess){.argv = task->argument.word,
+							  .flags = SUBPROCESS_UNBLOCK,
+							  .prepare = prepare_task,
+							  .context = site->turn.directory});
 	if (task->pid < 0) {
 		log_warn("%s: fork", task->text);
 		task->pid = 0;

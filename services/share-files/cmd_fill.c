@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/share-files/feature.h"
@@ -17,6 +16,7 @@
 #include "services/share-files/upload.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/base/tree.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
@@ -70,29 +70,22 @@ static int parse(int argc, char **argv, struct upload_request *request, const ch
 	return -1;
 }
 
+static int enter_directory(const void *fd)
+{
+	return fchdir(*(const int *)fd);
+}
+
 /* What is in a directory, as a stream of tar's. -1 with a message. */
 static int open_directory(int directory_fd, pid_t *reader)
 {
-	int out[2];
+	char *const argv[] = {"tar", "--create", "--file=-", ".", NULL};
+	const struct subprocess tar = {
+		.argv = argv, .path = TAR, .prepare = enter_directory, .context = &directory_fd};
+	const int archive = subprocess_open(&tar, reader);
 
-	if (pipe2(out, O_CLOEXEC) < 0) {
-		log_warn("make a pipe");
-		return -1;
-	}
-	pid_t tar = fork();
-	if (tar == 0) {
-		if (fchdir(directory_fd) == 0 && dup2(out[1], 1) == 1)
-			execl(TAR, "tar", "--create", "--file=-", ".", (char *)NULL);
-		log_warn("run " TAR);
-		_exit(111);
-	}
-	close(out[1]);
-	*reader = tar;
-	if (tar > 0)
-		return out[0];
-	log_warn("fork");
-	close(out[0]);
-	return -1;
+	if (archive < 0)
+		log_warn("start " TAR);
+	return archive;
 }
 
 static int open_source(const char *source, pid_t *reader)
@@ -151,7 +144,6 @@ int cmd_fill(int argc, char **argv)
 	struct upload_request request = {.kind = SHARE_FILES_FILL};
 	const char *source;
 	pid_t reader = 0;
-	int status = 0;
 
 	if (parse(argc, argv, &request, &source) < 0)
 		return EXIT_USAGE;
@@ -169,7 +161,7 @@ int cmd_fill(int argc, char **argv)
 	}
 	close(archive);
 	int result = follow(service);
-	if (reader > 0 && result == EXIT_FINE && waitpid(reader, &status, 0) > 0 && status != 0) {
+	if (reader > 0 && result == EXIT_FINE && subprocess_wait(reader) > 0) {
 		log_warnx("not all of %s could be read", source);
 		return EXIT_NO;
 	}

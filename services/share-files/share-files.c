@@ -15,7 +15,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -31,6 +30,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
@@ -122,16 +122,10 @@ int share_files_seed(const char *directory, gid_t group)
 /* 0 in the child, which goes with this process. */
 static pid_t start(void)
 {
-	sigset_t none;
-	pid_t child = fork();
+	const pid_t child = subprocess_fork(SUBPROCESS_TIED | SUBPROCESS_UNBLOCK);
 
 	if (child < 0)
 		log_warn("fork");
-	if (child == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		sigemptyset(&none);
-		sigprocmask(SIG_SETMASK, &none, NULL);
-	}
 	return child;
 }
 
@@ -154,10 +148,8 @@ static int start_seeds(struct keeper *keeper)
 /* Whether all that was due is done. */
 static bool end_seeds(struct keeper *keeper)
 {
-	int status = 0;
+	const int status = subprocess_wait(keeper->child);
 
-	while (waitpid(keeper->child, &status, 0) < 0 && errno == EINTR)
-		;
 	close(keeper->pidfd);
 	keeper->pidfd = -1;
 	if (status == 0)

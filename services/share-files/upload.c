@@ -16,7 +16,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/quota/feature.h"
@@ -30,6 +29,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/base/utf8.h"
 #include "src/process/landlock.h"
 #include "src/worker/worker.h"
@@ -200,6 +200,21 @@ static int rules_for(const struct upload *u)
 	return landlock_prepare(&cage, TAR, -1, NULL, NULL, &index);
 }
 
+struct tar_place {
+	const struct upload *upload;
+	int directory, rules;
+};
+
+static int prepare_tar(const void *context)
+{
+	const struct tar_place *place = context;
+
+	umask(022);
+	if (fchdir(place->directory) < 0 || become_user(place->upload, place->rules) != 0)
+		return -1;
+	return prctl(PR_SET_PDEATHSIG, SIGKILL); /* a change of user undoes SUBPROCESS_TIED */
+}
+
 static pid_t start_tar(const struct upload *u, int into_fd, const char *option, const int out[2],
 		       const int err[2])
 {
@@ -221,16 +236,14 @@ static pid_t start_tar(const struct upload *u, int into_fd, const char *option, 
 
 	if (rules < 0 && errno != ENOSYS && errno != EOPNOTSUPP)
 		return -1;
-	pid_t child = fork();
-	if (child == 0) {
-		umask(022);
-		if (fchdir(into_fd) == 0 && dup2(u->archive, 0) == 0 && dup2(out[1], 1) == 1 &&
-		    dup2(err[1], 2) == 2 && become_user(u, rules) == 0 &&
-		    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
-			execv(TAR, argv);
-		dprintf(2, "run " TAR ": %s\n", strerror(errno));
-		_exit(111);
-	}
+	const struct tar_place place = {u, into_fd, rules};
+	const pid_t child = subprocess_start(&(struct subprocess){.argv = argv,
+								  .path = TAR,
+								  .input = u->archive,
+								  .output = out[1],
+								  .errors = err[1],
+								  .prepare = prepare_tar,
+								  .context = &place});
 	if (rules >= 0)
 		close(rules);
 	return child;
@@ -303,7 +316,7 @@ static void tell_no_room(struct upload *u)
 static int unpack(struct upload *u, int into_fd)
 {
 	uint8_t first[8] = {0};
-	int out[2] = {-1, -1}, err[2] = {-1, -1}, status = -1;
+	int out[2] = {-1, -1}, err[2] = {-1, -1};
 
 	ssize_t count = peek(u->archive, first, sizeof(first));
 	if (count <= 0) {
@@ -325,8 +338,7 @@ static int unpack(struct upload *u, int into_fd)
 		kill(tar, SIGKILL);
 	close(out[0]);
 	close(err[0]);
-	while (waitpid(tar, &status, 0) < 0 && errno == EINTR)
-		;
+	const int status = subprocess_wait(tar);
 	if (followed && status != 0 && u->no_room)
 		tell_no_room(u);
 	else if (followed && status != 0)

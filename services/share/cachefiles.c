@@ -24,6 +24,7 @@
 
 #include "services/share/feature.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/disks.h"
 #include "src/worker/worker.h"
@@ -84,7 +85,7 @@ static int format(const char *disk)
 			   "lazy_itable_init=0,lazy_journal_init=0,nodiscard",
 			   (char *)(uintptr_t)disk,
 			   NULL};
-	int code = worker_run(command);
+	int code = subprocess_run(command);
 
 	if (code < 0)
 		log_warn("run %s", MKFS);

@@ -20,7 +20,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
@@ -38,6 +37,7 @@
 #include "services/share/stuck.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/subprocess.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 
@@ -112,22 +112,26 @@ struct mounting {
 	unsigned long flags;
 };
 
+/* 0, or an errno. */
+static int mount_now(const void *context)
+{
+	const struct mounting *m = context;
+	const int result = m->source ? mount(m->source, m->directory, "nfs4", m->flags, m->data)
+				     : umount2(m->directory, (int)m->flags);
+
+	return result == 0 ? 0 : errno;
+}
+
 /*
  * In a child: it may hang on a dead server, for good. 0 done; -1 errno, ETIMEDOUT when the child
  * did not come back (it is then left to itself).
  */
 static int mount_within(const struct mounting *m, int timeout_ms)
 {
-	pid_t pid = fork();
+	pid_t pid = subprocess_call(mount_now, m);
 
 	if (pid < 0)
 		return -1;
-	if (pid == 0) {
-		const int result =
-			m->source ? mount(m->source, m->directory, "nfs4", m->flags, m->data)
-				  : umount2(m->directory, (int)m->flags);
-		_exit(result == 0 ? 0 : errno);
-	}
 	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
 	if (pidfd >= 0) {
 		struct pollfd wait = {.fd = pidfd, .events = POLLIN};

@@ -18,7 +18,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,6 +25,7 @@
 #include "services/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
@@ -195,11 +195,9 @@ static void take(int socket, uint16_t port, char **address, int count)
 		return;
 	}
 	*place = from;
-	place->pid = fork();
-	if (place->pid == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
+	place->pid = subprocess_fork(SUBPROCESS_TIED);
+	if (place->pid == 0)
 		_exit(serve(client, &from, port, address, count));
-	}
 	if (place->pid < 0) {
 		log_warn("fork");
 		place->pid = 0;

@@ -1,15 +1,14 @@
 #include "services/ssh/site_mode.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <sys/inotify.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
 #include "src/site/site.h"
+#include "src/base/subprocess.h"
 
 static void restore(const char *directory)
 {
@@ -48,7 +47,6 @@ pid_t site_mode_watch(const char *directory)
 void site_mode_finish(pid_t watcher, const char *directory)
 {
 	if (watcher > 0 && kill(watcher, SIGKILL) == 0)
-		while (waitpid(watcher, NULL, 0) < 0 && errno == EINTR)
-			;
+		subprocess_wait(watcher);
 	restore(directory);
 }

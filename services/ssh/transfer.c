@@ -7,14 +7,11 @@
  * standard descriptors (services/ssh/door.h). Each client has a process here, and below that his
  * program.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/ssh/door.h"
@@ -25,6 +22,7 @@
 #include "services/ssh/uploads.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/subprocess.h"
 #include "src/config/cluster.h"
 #include "src/process/landlock.h"
 #include "src/worker/clients.h"
@@ -77,23 +75,19 @@ static bool is_read_only(const struct client *client)
 }
 
 /* As far as they are given: 0, 1, 2. */
-static _Noreturn void run(const int standard[3], const char *const argument[])
+static pid_t start(const int standard[3], const char *const argument[])
 {
-	for (int i = 0; i < 3; i++)
-		dup2(standard[i], i);
-	execv(argument[0], (char **)(uintptr_t)argument);
-	log_warn("run %s", argument[0]);
-	_exit(127);
+	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)argument,
+						     .input = standard[0],
+						     .output = standard[1],
+						     .errors = standard[2]});
 }
 
 static int code_of(pid_t pid)
 {
-	int status;
+	const int code = subprocess_wait(pid);
 
-	while (waitpid(pid, &status, 0) < 0)
-		if (errno != EINTR)
-			return 1;
-	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	return code < 0 ? 1 : code;
 }
 
 static int run_rsync(const struct site *site, struct client *client)
@@ -112,9 +106,7 @@ static int run_rsync(const struct site *site, struct client *client)
 		return refuse(site, client, wrong);
 	command.argument[0] = site->rsync;
 	mkdir(PARTIAL, 0700);
-	pid_t pid = fork();
-	if (pid == 0)
-		run(client->standard, command.argument);
+	pid_t pid = start(client->standard, command.argument);
 	if (pid < 0)
 		log_warn("fork");
 	for (int i = 0; i < 3; i++)
@@ -134,9 +126,7 @@ static int run_sftp(const struct site *site, const struct client *client)
 		log_warn("pipe");
 		return 1;
 	}
-	pid_t pid = fork();
-	if (pid == 0)
-		run((const int[]){in[0], out[1], client->standard[2]}, argument);
+	pid_t pid = start((const int[]){in[0], out[1], client->standard[2]}, argument);
 	close(in[0]);
 	close(out[1]);
 	if (pid < 0) {

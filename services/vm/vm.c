@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -25,6 +24,7 @@
 
 #include "services/vm/feature.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 
 #define FILE_BYTES_MAX (64 * 1024)
@@ -82,24 +82,15 @@ static int read_file(const char *name)
 static pid_t start(int monitor)
 {
 	static char chardev[64];
-	sigset_t none;
 
 	snprintf(chardev, sizeof(chardev), "socket,id=supervisor,fd=%d", monitor);
 	word[words++] = "-chardev";
 	word[words++] = chardev;
 	word[words++] = "-mon";
 	word[words++] = "chardev=supervisor,mode=control";
-	pid_t worker = getpid(), pid = fork();
-	if (pid != 0)
-		return pid;
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
 	/* It goes when we do, also where there are no cgroups that would see to it. */
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() == worker)
-		execv(word[0], word);
-	log_warn("exec %s", word[0]);
-	_exit(127);
+	return subprocess_start(
+		&(struct subprocess){.argv = word, .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK});
 }
 
 /* Blocks nothing: what the monitor does not take now, it is told later. */

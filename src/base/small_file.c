@@ -4,20 +4,37 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-ssize_t small_file_read(int directory, const char *path, char *text, size_t bytes)
+ssize_t small_file_fill(int fd, void *buffer, size_t bytes)
 {
-	const int fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
 	size_t used = 0;
-	ssize_t n = 0;
 
-	text[0] = '\0';
+	while (used < bytes) {
+		const ssize_t n = read(fd, (char *)buffer + used, bytes - used);
+		if (n == 0)
+			break;
+		if (n > 0)
+			used += (size_t)n;
+		else if (errno != EINTR)
+			return -1;
+	}
+	return (ssize_t)used;
+}
+
+ssize_t small_file_read_bytes(int directory, const char *path, void *buffer, size_t bytes)
+{
+	const int fd = openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
 	if (fd < 0)
 		return -1;
-	while (used < bytes - 1 && (n = read(fd, text + used, bytes - 1 - used)) > 0)
-		used += (size_t)n;
-	const int error = errno;
+	const ssize_t length = small_file_fill(fd, buffer, bytes);
 	close(fd);
-	errno = error;
-	text[n < 0 ? 0 : used] = '\0';
-	return n < 0 ? -1 : (ssize_t)used;
+	return length;
+}
+
+ssize_t small_file_read(int directory, const char *path, char *text, size_t bytes)
+{
+	const ssize_t length = small_file_read_bytes(directory, path, text, bytes - 1);
+
+	text[length < 0 ? 0 : length] = '\0';
+	return length;
 }

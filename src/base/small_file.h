@@ -1,13 +1,21 @@
-/* Files of /proc, /sys and the like, which are read as a whole. */
+/*
+ * Reads a whole file into the caller's buffer: a file of /proc or /sys, a pipe, a small disk.
+ *
+ * Each function reads until the end of the file or of the buffer, and goes on after a signal. It
+ * returns the number of bytes, or -1 with errno. A full buffer may mean that the file is longer.
+ * Relative paths start at `directory` (openat(2)).
+ *
+ * Links are followed and a FIFO blocks: read a site's files with src/site/served.h.
+ */
 #ifndef SUPERVISOR_BASE_SMALL_FILE_H
 #define SUPERVISOR_BASE_SMALL_FILE_H
 
 #include <sys/types.h>
 
-/*
- * What a file has, as a string, as much as fits. `directory`: a path that is not absolute begins
- * there (openat(2)). How many bytes; -1 with errno, and the text is "".
- */
+/* As a string of at most bytes - 1 characters; "" after an error. */
 ssize_t small_file_read(int directory, const char *path, char *text, size_t bytes);
+ssize_t small_file_read_bytes(int directory, const char *path, void *buffer, size_t bytes);
+/* From an open descriptor, which stays open. */
+ssize_t small_file_fill(int fd, void *buffer, size_t bytes);
 
 #endif

@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
@@ -19,6 +18,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/base/subprocess.h"
 #include "src/machine/crash.h"
 #include "src/kernel/mounts.h"
 #include "src/machine/watchdog.h"
@@ -96,9 +96,7 @@ struct step {
 static bool step_begin(struct step *step)
 {
 	step->result = ETIMEDOUT;
-	step->pid = fork();
-	if (step->pid == 0)
-		_exit(step->work(step->argument) & 0xff);
+	step->pid = subprocess_call(step->work, step->argument);
 	if (step->pid > 0)
 		return true;
 	step->result = errno;

@@ -10,7 +10,6 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
@@ -20,8 +19,6 @@
 #define CONFIG_DIRECTORY "/etc/supervisor"
 #define FILE_BYTES_MAX	 (1u << 20)
 #define REASON_BYTES	 120
-
-extern char **environ;
 
 /* What was read from files: now, and before the last worker_reload(). */
 static struct arena arena, arena_before;
@@ -296,59 +293,6 @@ void worker_status(const char *fmt, ...)
 	vsnprintf(message + prefix, sizeof(message) - prefix, fmt, ap);
 	va_end(ap);
 	notify(message);
-}
-
-/* In a child: becomes the program. */
-static void execute(char *const argv[])
-{
-	execve(argv[0], argv, environ);
-	log_warn("exec %s", argv[0]);
-	_exit(127);
-}
-
-static int exit_code_of(pid_t pid)
-{
-	int status;
-
-	while (waitpid(pid, &status, 0) < 0)
-		if (errno != EINTR)
-			return -1;
-	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
-int worker_run(char *const argv[])
-{
-	const pid_t pid = fork();
-
-	if (pid == 0)
-		execute(argv);
-	return pid < 0 ? -1 : exit_code_of(pid);
-}
-
-int worker_ask(char *const argv[], char *answer, size_t bytes)
-{
-	size_t used = 0;
-	ssize_t n;
-	int out[2];
-
-	answer[0] = '\0';
-	if (pipe2(out, O_CLOEXEC) < 0)
-		return -1;
-	const pid_t pid = fork();
-	if (pid == 0) {
-		const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-		if (access(argv[0], X_OK) == 0) /* the only message that counts */
-			dup2(null, 2);
-		if (dup2(null, 0) == 0 && dup2(out[1], 1) == 1)
-			execute(argv);
-		_exit(127);
-	}
-	close(out[1]);
-	while ((n = read(out[0], answer + used, bytes - 1 - used)) > 0 || (n < 0 && errno == EINTR))
-		used += n > 0 ? (size_t)n : 0;
-	answer[used] = '\0';
-	close(out[0]);
-	return pid < 0 ? -1 : exit_code_of(pid);
 }
 
 const struct cluster_address *worker_address(const struct worker_context *context, const char *name)

@@ -61,12 +61,6 @@ void worker_status(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* ALARM=TEXT, "" for none any more; with DEGRADED=1: another node should do this meanwhile. */
 void worker_alarm(const char *text, bool degraded);
 
-/* Runs a program and waits; its output is ours. Returns its exit code, or 128 + signal; -1 with
- * errno if it could not be run. */
-int worker_run(char *const argv[]);
-/* Likewise, with what it writes to its standard output, cut to fit; its messages are thrown away.
- */
-int worker_ask(char *const argv[], char *answer, size_t bytes);
 /* The service address of that name; NULL with a message printed when the cluster file has none. */
 const struct cluster_address *worker_address(const struct worker_context *context,
 					     const char *name);
