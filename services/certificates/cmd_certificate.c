@@ -16,6 +16,7 @@
 #include "services/lighttpd/site.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 #include "src/worker/worker.h"
@@ -112,21 +113,19 @@ static int list(const struct target *place, bool json)
 /* Behind what is there. -1: said. */
 static int collect(const char *file, char text[PAIR_BYTES_MAX], size_t *used)
 {
-	const int fd = file ? open(file, O_RDONLY | O_CLOEXEC) : 0;
-	ssize_t n = -1;
+	const size_t room = PAIR_BYTES_MAX - *used;
+	const ssize_t n = file ? small_file_read_bytes(AT_FDCWD, file, text + *used, room)
+			       : small_file_fill(STDIN_FILENO, text + *used, room);
 
-	while (fd >= 0 && (n = read(fd, text + *used, PAIR_BYTES_MAX - *used)) > 0)
-		*used += (size_t)n;
+	*used += n < 0 ? 0 : (size_t)n;
 	if (n < 0)
 		log_warn("read %s", file ? file : "standard input");
 	else if (*used == PAIR_BYTES_MAX)
 		log_warnx("found more than %d bytes, expected a key and its chain", PAIR_BYTES_MAX);
-	if (file && fd >= 0)
-		close(fd);
 	/* A file may lack the end of its last line. */
-	if (n == 0 && *used > 0 && text[*used - 1] != '\n' && *used < PAIR_BYTES_MAX)
+	if (n >= 0 && *used > 0 && text[*used - 1] != '\n' && *used < PAIR_BYTES_MAX)
 		text[(*used)++] = '\n';
-	return n == 0 && *used < PAIR_BYTES_MAX ? 0 : -1;
+	return n >= 0 && *used < PAIR_BYTES_MAX ? 0 : -1;
 }
 
 /* Whether visitors' browsers will take it, today and for the site. */

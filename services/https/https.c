@@ -74,12 +74,7 @@ static bool is_away(const struct https *https)
 /* -1 with errno. */
 static ssize_t get(const char *path, char text[PAIR_BYTES_MAX])
 {
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const ssize_t n = fd < 0 ? -1 : read(fd, text, PAIR_BYTES_MAX);
-
-	if (fd >= 0)
-		close(fd);
-	return n;
+	return small_file_read_bytes(AT_FDCWD, path, text, PAIR_BYTES_MAX);
 }
 
 /* 1: a new one waits for its trial; 0: there is no new one; -1: there is none, or an error. */

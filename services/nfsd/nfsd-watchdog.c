@@ -33,13 +33,9 @@ static void read_threads(struct stall_threads *threads)
 {
 	static char pids[64 << 10];
 	char path[64], status[4096], *next = pids;
-	FILE *file = fopen(KERNEL_THREADS, "re");
 
 	threads->count = 0;
-	if (!file)
-		return;
-	pids[fread(pids, 1, sizeof(pids) - 1, file)] = '\0';
-	fclose(file);
+	small_file_read(AT_FDCWD, KERNEL_THREADS, pids, sizeof(pids));
 	for (long pid; (pid = strtol(next, &next, 10)) > 0;) {
 		snprintf(path, sizeof(path), "/proc/%ld/status", pid);
 		small_file_read(AT_FDCWD, path, status, sizeof(status));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/syntax/file.h"
 #include "src/base/tar.h"
 
@@ -134,16 +135,13 @@ int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes)
 static int read_input(struct bundle *bundle)
 {
 	char *input = malloc(CHANNEL_DATA_MAX);
-	size_t used = 0;
-	ssize_t n = -1;
+	const ssize_t n = input ? small_file_fill(STDIN_FILENO, input, CHANNEL_DATA_MAX) : -1;
+	const size_t used = (size_t)n;
 	int result = -1;
 
-	while (input && used < CHANNEL_DATA_MAX &&
-	       (n = read(STDIN_FILENO, input + used, CHANNEL_DATA_MAX - used)) > 0)
-		used += (size_t)n;
-	if (!input || n < 0)
+	if (n < 0)
 		log_warn("read standard input");
-	else if (n > 0)
+	else if (used == CHANNEL_DATA_MAX)
 		log_warnx("standard input is more than %u KiB", CHANNEL_DATA_MAX / 1024);
 	else if (used > 512 && memcmp(input + 257, "ustar", 5) == 0)
 		result = add_archive(bundle, input, used, false);

@@ -1,6 +1,7 @@
 #include "services/share/stuck.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "src/base/small_file.h"
 #include "src/base/socket.h"
 
 #define NFS	   100003
@@ -31,15 +33,10 @@ bool stuck_read(const char *mountstats, const char *directory, uint64_t *sent)
 static bool read_sent(const char *directory, uint64_t *sent)
 {
 	char *text = malloc(STATS_MOST);
-	FILE *file = fopen("/proc/self/mountstats", "re");
-	bool known = false;
+	const bool known =
+		text && small_file_read(AT_FDCWD, "/proc/self/mountstats", text, STATS_MOST) >= 0 &&
+		stuck_read(text, directory, sent);
 
-	if (text && file) {
-		text[fread(text, 1, STATS_MOST - 1, file)] = '\0';
-		known = stuck_read(text, directory, sent);
-	}
-	if (file)
-		fclose(file);
 	free(text);
 	return known;
 }

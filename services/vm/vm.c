@@ -24,6 +24,7 @@
 
 #include "services/vm/feature.h"
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 
@@ -35,24 +36,17 @@ static char text[FILE_BYTES_MAX + 1];
 static char *word[WORDS_MAX + 5]; /* the monitor's four and NULL */
 static size_t words;
 
-static int read_file(const char *name)
+static int read_command(const char *name)
 {
 	const char *config = getenv("SUPERVISOR_CONFIG");
 	char path[PATH_MAX];
-	size_t used = 0;
-	ssize_t n;
 
 	snprintf(path, sizeof(path), "%s/vm/%s", config ? config : "/etc/supervisor", name);
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	if (fd < 0) {
+	const ssize_t used = small_file_read(AT_FDCWD, path, text, sizeof(text));
+	if (used < 0) {
 		log_warn("read %s", path);
 		return -1;
 	}
-	while ((n = read(fd, text + used, FILE_BYTES_MAX - used)) > 0)
-		used += (size_t)n;
-	if (n < 0)
-		log_warn("read %s", path);
-	close(fd);
 	for (char *next, *line = text; *line; line = next) {
 		size_t length = strcspn(line, "\n");
 		next = line + length + (line[length] != '\0');
@@ -69,13 +63,11 @@ static int read_file(const char *name)
 		if (*rest)
 			word[words++] = rest;
 	}
-	if (n == 0 && used < FILE_BYTES_MAX && words > 0 && words + 2 <= WORDS_MAX &&
-	    word[0][0] == '/')
+	if (used < FILE_BYTES_MAX && words > 0 && words + 2 <= WORDS_MAX && word[0][0] == '/')
 		return 0;
-	if (n == 0)
-		log_warnx("%s: expected the absolute path of a program, then an argument a line, "
-			  "at most %d words",
-			  path, WORDS_MAX - 2);
+	log_warnx("%s: expected the absolute path of a program, then an argument a line, "
+		  "at most %d words",
+		  path, WORDS_MAX - 2);
 	return -1;
 }
 
@@ -156,7 +148,7 @@ int vm_worker(int argc, char **argv)
 		log_warnx("expected NAME of a virtual machine");
 		return 2;
 	}
-	if (read_file(argv[1]) < 0)
+	if (read_command(argv[1]) < 0)
 		return 1;
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);

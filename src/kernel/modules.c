@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -126,31 +125,19 @@ static void read_options(const char *path, char *options, size_t bytes)
 }
 
 /* The whole of a small file, NUL-terminated, for the caller to free; NULL with errno. */
-static char *read_file(const char *path, size_t *size)
+static char *read_index(const char *path, size_t *size)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return NULL;
-	struct stat st;
-	char *text = NULL;
-	if (fstat(fd, &st) == 0 && st.st_size >= 0 && st.st_size < INDEX_BYTES_MAX)
-		text = malloc((size_t)st.st_size + 1);
-	size_t used = 0;
-	while (text && used < (size_t)st.st_size) {
-		ssize_t n = read(fd, text + used, (size_t)st.st_size - used);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n <= 0)
-			break;
-		used += (size_t)n;
+	char *text = malloc(INDEX_BYTES_MAX + 1);
+	const ssize_t n = text ? small_file_read(AT_FDCWD, path, text, INDEX_BYTES_MAX + 1) : -1;
+
+	if (n >= 0 && n < INDEX_BYTES_MAX) {
+		*size = (size_t)n;
+		return text;
 	}
-	if (text)
-		text[used] = '\0';
-	*size = used;
-	int saved = errno;
-	close(fd);
-	errno = saved;
-	return text;
+	const int error = n < 0 ? errno : EFBIG;
+	free(text);
+	errno = error;
+	return NULL;
 }
 
 static int load_file(const char *path)
@@ -188,7 +175,7 @@ static bool is_present(const char *release, const char *name)
 		return true;
 
 	snprintf(path, sizeof(path), DIRECTORY "/%s/modules.builtin", release);
-	char *text = read_file(path, &size);
+	char *text = read_index(path, &size);
 	bool found = false;
 	for (char *line = text; line && *line && !found;) {
 		size_t length = strcspn(line, "\n");
@@ -202,12 +189,10 @@ static bool is_present(const char *release, const char *name)
 /* kernel.modules_disabled: it stays so until the next boot. */
 static bool kernel_is_closed(void)
 {
-	char said = '0';
-	int fd = open("/proc/sys/kernel/modules_disabled", O_RDONLY | O_CLOEXEC);
-	bool closed = fd >= 0 && read(fd, &said, 1) == 1 && said == '1';
-	if (fd >= 0)
-		close(fd);
-	return closed;
+	char said[2];
+
+	small_file_read(AT_FDCWD, "/proc/sys/kernel/modules_disabled", said, sizeof(said));
+	return said[0] == '1';
 }
 
 int modules_load(const char *name)
@@ -231,7 +216,7 @@ int modules_load(const char *name)
 		return -1;
 	}
 	snprintf(path, sizeof(path), DIRECTORY "/%s/modules.dep", kernel.release);
-	char *text = read_file(path, &size);
+	char *text = read_index(path, &size);
 	if (!text) {
 		if (is_present(kernel.release, name))
 			return 0;

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/socket.h"
 #include "src/config/config.h"
 #include "src/log/message.h"
@@ -165,13 +166,7 @@ static void end_stream(struct store_stream *s)
 
 static bool read_all(int fd, char *data, size_t bytes)
 {
-	for (size_t done = 0; done < bytes;) {
-		ssize_t n = read(fd, data + done, bytes - done);
-		if (n <= 0 && !(n < 0 && errno == EINTR))
-			return false;
-		done += n > 0 ? (size_t)n : 0;
-	}
-	return true;
+	return small_file_fill(fd, data, bytes) == (ssize_t)bytes;
 }
 
 /* A portion leaves its pipe only when it is kept. */

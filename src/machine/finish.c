@@ -251,20 +251,11 @@ static struct mounts mounts;
 static bool read_mounts(void)
 {
 	static char text[MOUNTS_BYTES];
-	size_t used = 0;
-	ssize_t n = -1;
-	int fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 
-	while (fd >= 0 && used < sizeof(text) - 1 &&
-	       (n = read(fd, text + used, sizeof(text) - 1 - used)) > 0)
-		used += (size_t)n;
-	if (fd >= 0)
-		close(fd);
-	if (n < 0 && used == 0) {
+	if (small_file_read(AT_FDCWD, "/proc/self/mountinfo", text, sizeof(text)) < 0) {
 		log_warn("read /proc/self/mountinfo");
 		return false;
 	}
-	text[used] = '\0';
 	mounts_parse(&mounts, text);
 	return true;
 }
@@ -468,12 +459,8 @@ _Noreturn void finish_machine(enum machine_end end)
 
 bool finish_can_kexec(void)
 {
-	char loaded = '0';
-	int fd = open("/sys/kernel/kexec_loaded", O_RDONLY | O_CLOEXEC);
+	char loaded[2];
 
-	if (fd < 0)
-		return false;
-	ssize_t n = read(fd, &loaded, 1);
-	close(fd);
-	return n == 1 && loaded == '1';
+	small_file_read(AT_FDCWD, "/sys/kernel/kexec_loaded", loaded, sizeof(loaded));
+	return loaded[0] == '1';
 }

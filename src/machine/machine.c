@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/kernel/modules.h"
 #include "src/base/tar.h"
 #include "src/base/unpack.h"
@@ -117,30 +118,6 @@ void machine_load_modules(const struct words *modules, const struct words *loade
 			modules_load(modules->word[i]); /* says what went wrong */
 }
 
-/* A config disk is small, and read once, before anything else runs. */
-static ssize_t read_disk(const char *path, char *buffer, size_t bytes)
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	size_t used = 0;
-
-	if (fd < 0)
-		return -1;
-	while (used < bytes) {
-		ssize_t n = read(fd, buffer + used, bytes - used);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0) {
-			close(fd);
-			return -1;
-		}
-		if (n == 0)
-			break;
-		used += (size_t)n;
-	}
-	close(fd);
-	return (ssize_t)used;
-}
-
 struct unpacking {
 	const char *directory;
 	size_t files;
@@ -173,7 +150,7 @@ void machine_read_config_disk(const char *directory)
 		log_warn("config disk");
 		return;
 	}
-	ssize_t n = read_disk(path, buffer, CONFIG_DISK_BYTES);
+	ssize_t n = small_file_read_bytes(AT_FDCWD, path, buffer, CONFIG_DISK_BYTES);
 	if (n < 0)
 		log_warn("config disk: read %s", path);
 	else if ((error = tar_each(buffer, (size_t)n, unpack, &unpacking)))

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/base/small_file.h"
 #include "src/syntax/environment_names.h"
 #include "src/process/text.h"
 
@@ -135,8 +136,6 @@ static bool read_file(struct environment *environment, const char *path)
 	char *text = file_text + environment->file_used;
 	const size_t room = sizeof(file_text) - environment->file_used;
 	struct stat st;
-	size_t used = 0;
-	ssize_t n = 1;
 
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
@@ -146,10 +145,8 @@ static bool read_file(struct environment *environment, const char *path)
 		errno = EINVAL;
 		return false;
 	}
-	while (used < room && n > 0) {
-		n = read(fd, text + used, room - used);
-		used += n > 0 ? (size_t)n : 0;
-	}
+	const ssize_t n = small_file_fill(fd, text, room);
+	const size_t used = n < 0 ? 0 : (size_t)n;
 	int error = n < 0 ? errno : used == room ? EFBIG : memchr(text, '\0', used) ? EINVAL : 0;
 	close(fd);
 	if (error) {

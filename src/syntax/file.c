@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/small_file.h"
+
 static int read_all(struct arena *arena, int fd, struct file_text *file)
 {
 	struct stat status;
@@ -15,22 +17,15 @@ static int read_all(struct arena *arena, int fd, struct file_text *file)
 	if (status.st_size > FILE_READ_BYTES_MAX)
 		return EFBIG;
 
-	size_t size = (size_t)status.st_size, used = 0;
+	const size_t size = (size_t)status.st_size;
 	char *text = arena_alloc(arena, size + 1);
 	if (!text)
 		return ENOMEM;
-	while (used < size) {
-		ssize_t n = read(fd, text + used, size - used);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return errno;
-		if (n == 0)
-			break;
-		used += (size_t)n;
-	}
+	const ssize_t used = small_file_fill(fd, text, size);
+	if (used < 0)
+		return errno;
 	text[used] = 0;
-	*file = (struct file_text){.text = text, .size = used, .mode = status.st_mode};
+	*file = (struct file_text){.text = text, .size = (size_t)used, .mode = status.st_mode};
 	return 0;
 }
 

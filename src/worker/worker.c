@@ -15,44 +15,22 @@
 #include "src/base/log.h"
 #include "src/config/config.h"
 #include "src/service/notify_message.h"
+#include "src/syntax/file.h"
 
 #define CONFIG_DIRECTORY "/etc/supervisor"
-#define FILE_BYTES_MAX	 (1u << 20)
 #define REASON_BYTES	 120
 
 /* What was read from files: now, and before the last worker_reload(). */
 static struct arena arena, arena_before;
 
 /* A whole configuration file in the arena; NULL with errno. */
-static char *read_file(const char *path, size_t *size)
+static char *read_config(const char *path, size_t *size)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	if (fd < 0)
-		return NULL;
-	char *text = malloc(FILE_BYTES_MAX);
-	size_t used = 0;
-	ssize_t n = 0;
-	while (text && used < FILE_BYTES_MAX) {
-		n = read(fd, text + used, FILE_BYTES_MAX - used);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n <= 0)
-			break;
-		used += (size_t)n;
-	}
-	char *copy = NULL;
-	if (text && n == 0)
-		copy = arena_strndup(&arena, text, used);
-	else if (text && n > 0)
-		errno = EFBIG;
-	int saved = errno;
-	if (text)
-		explicit_bzero(text, used);
-	free(text);
-	close(fd);
-	errno = saved;
-	*size = used;
-	return copy;
+	struct file_text file = {0};
+
+	errno = file_read(&arena, path, &file);
+	*size = file.size;
+	return (char *)file.text;
 }
 
 /* -1 with errno; 0 also if there is nobody to tell. */
@@ -137,11 +115,11 @@ static char *read_cluster(char path[PATH_MAX], size_t *size)
 	const char *run = getenv("SUPERVISOR_RUN");
 
 	snprintf(path, PATH_MAX, "%s/" CLUSTER_COPY "/cluster.conf", run ? run : "");
-	char *text = run && *run ? read_file(path, size) : NULL;
+	char *text = run && *run ? read_config(path, size) : NULL;
 	if (text)
 		return text;
 	snprintf(path, PATH_MAX, "%s/cluster.conf", directory());
-	return read_file(path, size);
+	return read_config(path, size);
 }
 
 void worker_load_identity(struct node_identity *identity)
@@ -152,7 +130,7 @@ void worker_load_identity(struct node_identity *identity)
 
 	*identity = (struct node_identity){0};
 	snprintf(path, sizeof(path), "%s/node.conf", directory());
-	char *text = read_file(path, &size);
+	char *text = read_config(path, &size);
 	if (!text)
 		fatal("read %s", path);
 	node_identity_parse(identity, path, text, size, &report);
