@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "services/share-files/feature.h"
+#include "services/share-files/host_key.h"
 #include "services/share-files/make.h"
 #include "services/share-files/seed.h"
 #include "services/share-files/share-files.h"
-#include "services/ssh/host_key.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
@@ -70,8 +70,7 @@ int share_dirs_worker(int argc, char **argv)
 	/* Where all sites' certificates lie, which the file server shows to web nodes. */
 	if (mkdirat(root_fd, CERTIFICATES, 0755) < 0 && errno != EEXIST)
 		log_warn("make " CERTIFICATES);
-	if (host_key_make(root_fd) < 0)
-		log_warn("make the key of the SSH server");
+	host_key_make(argv[1]);
 	close(root_fd);
 	/* A service file of before there was share-files does not bring that along. */
 	if (due && share_files_wake() < 0 && share_files_seed(argv[1], (gid_t)group) != 0)

@@ -1,5 +1,4 @@
-/* Which lines are taken for a customer's public key, what is said of all others, and that the host
- * key that is made is one. */
+/* Which lines are taken for a customer's public key, and what is said of all others. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,9 +7,7 @@
 #include <string.h>
 
 #include <cmocka.h>
-#include <sodium.h>
 
-#include "services/ssh/host_key.h"
 #include "services/ssh/ssh_key.h"
 
 #define ED25519 "AAAAC3NzaC1lZDI1NTE5AAAAIPJ4rGPwU4yMI2LzcJV4S4jZWU+UqUG1jYGYmXkfGGzN"
@@ -64,30 +61,11 @@ static void what_people_paste(void **state)
 			fail_msg("%s: %s", cases[i].text, report.latest);
 }
 
-static void a_host_key(void **state)
-{
-	uint8_t seed[HOST_SEED] = {1, 2, 3}, public_key[32], secret_key[64], bytes[400];
-	char text[HOST_KEY_BYTES];
-	size_t length;
-
-	(void)state;
-	const size_t written = host_key_write(seed, text);
-	assert_int_equal(written, strlen(text));
-	const char *at = strchr(text, '\n'), *end;
-	assert_int_equal(sodium_base642bin(bytes, sizeof(bytes), at, strlen(at), "\n", &length,
-					   &end, sodium_base64_VARIANT_ORIGINAL),
-			 0);
-	assert_string_equal(end, "-----END OPENSSH PRIVATE KEY-----\n");
-	assert_int_equal(crypto_sign_seed_keypair(public_key, secret_key, seed), 0);
-	assert_non_null(memmem(bytes, length, secret_key, sizeof(secret_key)));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(whole_keys),
 		cmocka_unit_test(what_people_paste),
-		cmocka_unit_test(a_host_key),
 	};
 
 	const int failed = cmocka_run_group_tests(tests, NULL, NULL);
