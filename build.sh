@@ -37,7 +37,7 @@ usage: ./build.sh [VERB [ARGUMENT...]]
   bench [NAME...]   measure (./build.sh bench help)
   sim ARGUMENT...   simulate the gossip of a cluster, with faults; a seed replays a run
                     (./build.sh sim --help)
-  format            lay out all C files by .clang-format
+  format            lay out all C files by .clang-format, and copy the keys into the manual
   clean [--all]     remove build/; with --all also what was fetched (.cache/)
   help              this text
 
@@ -151,6 +151,8 @@ main() {
 	format)
 		need_packages test
 		git ls-files '*.c' '*.h' | xargs clang-format -i
+		build
+		tests/structure.py "$BUILD" --write
 		;;
 	clean)
 		case ${1:-} in

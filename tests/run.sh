@@ -3,8 +3,8 @@
 #
 # Without a stage it runs these. Their outcome does not depend on the host's speed.
 #
-#   check      shellcheck, layout of the C files, length of files and functions; clang-tidy, flake8 and
-#              mypy (not of tests) for the files that tests/unlinted does not name
+#   check      shellcheck, layout of the C files, length of files and functions, tests/structure.py;
+#              clang-tidy, flake8 and mypy (not of tests) for the files that tests/unlinted does not name
 #   unit       tests/unit: cmocka programs, with address and undefined-behaviour sanitizers
 #   replay     tests/fuzz: each target on its corpus, with the same sanitizers
 #   sim        tests/sim: clusters in virtual time, seeds 1 to SIM_SEEDS (10000), some with sanitizers
@@ -138,6 +138,10 @@ check_tidy() {
 	[ ! -e "$LOG/tidy.failed" ]
 }
 
+check_structure() {
+	tests/structure.py "$BUILD"
+}
+
 check_flake8() {
 	new_files '*.py' | xargs -r flake8
 }
@@ -153,7 +157,7 @@ check_types() {
 
 stage_check() {
 	local check bad=0 count=0
-	for check in shell layout length tidy flake8 types; do
+	for check in shell layout length structure tidy flake8 types; do
 		count=$((count + 1))
 		noted_step "$check" "check_$check" || bad=$((bad + 1))
 	done

@@ -131,7 +131,7 @@ def variables_are_in_manual():
 def verbs_are_in_manual(build):
     page = read("docs/supervisor.8")
     for verb in {row["verb"] for row in ask(build, "help")} - {""}:
-        if not re.search(rf"^\.It Cm (?:[a-z-]+ \| )*{verb}(?: |$)", page, re.M):
+        if not re.search(rf"^\.It (?:Xo )?Cm (?:[a-z-]+ \| )*{verb}(?: |$)", page, re.M):
             yield f"docs/supervisor.8: lacks the verb {verb}"
 
 

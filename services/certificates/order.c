@@ -12,9 +12,9 @@
 
 #include "services/certificates/pair.h"
 #include "services/certificates/uacme.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/site/served.h"
 #include "src/syntax/lines.h"
 
 #define REQUEST UACME_WORK "/site.csr"

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/client.h"
+#include "services/database/credentials.h"
 #include "services/database/dump.h"
 #include "services/database/feature.h"
 #include "services/database/load.h"
@@ -17,7 +18,6 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "services/database/credentials.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 #include "src/worker/worker.h"

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "services/database/dump.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
+#include "src/site/served.h"
 
 #define DUMPS_KEPT 7
 #define NIGHT_S	   ((time_t)3 * 3600) /* a day's dump is due from three o'clock on (UTC) */

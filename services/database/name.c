@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "services/database/dump.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
+#include "src/site/served.h"
 #include "src/worker/worker.h"
 
 #define NAME_FILE    "name" /* beside the dumps */

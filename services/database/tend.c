@@ -7,8 +7,8 @@
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
-#include "services/database/name.h"
 #include "services/database/dump_nightly.h"
+#include "services/database/name.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"

@@ -12,13 +12,13 @@
 #include <sys/stat.h>
 
 #include "services/import/feature.h"
-#include "src/base/json.h"
-#include "src/base/log.h"
-#include "src/syntax/file.h"
 #include "services/import/htaccess.h"
 #include "services/import/import.h"
-#include "src/syntax/lines.h"
+#include "src/base/json.h"
+#include "src/base/log.h"
 #include "src/cli/client.h"
+#include "src/syntax/file.h"
+#include "src/syntax/lines.h"
 
 static void print_json(const char *what, const char *text, const struct words *left)
 {

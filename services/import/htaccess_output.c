@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/import/htaccess_file.h"
 #include "src/base/log.h"
 #include "src/base/utf8.h"
-#include "services/import/htaccess_file.h"
 #include "src/clusterfile/parse.h"
 #include "src/syntax/lines.h"
 

@@ -5,8 +5,8 @@
 
 #include "services/import/htaccess_file.h"
 #include "services/lighttpd/feature.h"
-#include "src/syntax/lines.h"
 #include "services/php-cgi/php_settings.h"
+#include "src/syntax/lines.h"
 
 #define DAY_S	     86400
 #define HSTS_MAX     730

@@ -3,8 +3,8 @@
 #define SUPERVISOR_SERVICES_IMPORT_UNIT_H
 
 #include "src/base/arena.h"
-#include "src/syntax/report.h"
 #include "src/config/service.h"
+#include "src/syntax/report.h"
 
 #define UNIT_LINES_MAX 512
 

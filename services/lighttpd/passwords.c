@@ -20,10 +20,10 @@
 
 #include "services/lighttpd/feature.h"
 #include "services/lighttpd/site.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
+#include "src/site/served.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	   2000

@@ -24,13 +24,13 @@
 #include "services/mail/post.h"
 #include "services/mail/queue.h"
 #include "src/base/clock.h"
-#include "src/site/serving.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/config/config.h"
 #include "src/process/landlock.h"
 #include "src/service/notify_message.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
 #include "src/worker/worker.h"
 
 #define TURNS_MAX    8	   /* at a time; each has one connection to the relay */

@@ -15,10 +15,10 @@
 #include "services/mail/feature.h"
 #include "services/mail/post.h"
 #include "src/base/clock.h"
-#include "src/site/serving.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
 #include "src/syntax/mail.h"
 
 #define WAITING		".mail"

@@ -31,9 +31,9 @@
 #include <unistd.h>
 
 #include "services/nfsd/feature.h"
-#include "services/nfsd/netns.h"
 #include "services/nfsd/grace.h"
 #include "services/nfsd/members.h"
+#include "services/nfsd/netns.h"
 #include "services/nfsd/records.h"
 #include "services/nfsd/rpcbind.h"
 #include "src/base/log.h"

@@ -29,18 +29,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/nfsd/feature.h"
-#include "services/nfsd/netns.h"
-#include "services/nfsd/members.h"
 #include "services/nfsd/exports.h"
+#include "services/nfsd/feature.h"
 #include "services/nfsd/finish.h"
 #include "services/nfsd/gone.h"
-#include "src/site/serving.h"
+#include "services/nfsd/members.h"
+#include "services/nfsd/netns.h"
 #include "services/nfsd/shares.h"
 #include "services/share-files/sweep.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/kernel/kernel_file.h"
+#include "src/site/serving.h"
 #include "src/worker/worker.h"
 
 #define CONTROL	       "/proc/fs/nfsd"

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "services/share-files/make.h"
-#include "src/site/served.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/site/served.h"
 
 #define MISSING_MS 3000	 /* for the node that makes it: it may be away */
 #define LEAVE_MS   30000 /* for clients: their pages end, and what they have written comes in */

@@ -15,8 +15,8 @@
 #include "src/base/fastcgi_call.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
-#include "src/syntax/values.h"
 #include "src/cli/client.h"
+#include "src/syntax/values.h"
 
 enum { CONNECT_S = 5 };
 

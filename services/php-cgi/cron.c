@@ -16,12 +16,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/php-cgi/crontab.h"
 #include "services/php-cgi/feature.h"
 #include "services/php-cgi/task_ini.h"
 #include "services/php-cgi/turn.h"
 #include "src/base/arena.h"
 #include "src/base/log.h"
-#include "services/php-cgi/crontab.h"
 #include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 

@@ -14,13 +14,13 @@
 
 #include "services/drbd/drbd.h"
 #include "services/quota/feature.h"
-#include "src/site/serving.h"
 #include "services/quota/table.h"
-#include "src/site/staging.h"
-#include "src/site/owners.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
+#include "src/site/owners.h"
+#include "src/site/serving.h"
+#include "src/site/staging.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS		10000

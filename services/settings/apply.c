@@ -17,9 +17,9 @@
 #include "services/settings/store.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/config/config.h"
-#include "src/cli/client.h"
 #include "src/base/tar.h"
+#include "src/cli/client.h"
+#include "src/config/config.h"
 
 #define ANSWER_MS  60000
 #define MEET_MS	   3000 /* a node that has just come connects within a second */

@@ -11,8 +11,8 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/syntax/file.h"
 #include "src/base/tar.h"
+#include "src/syntax/file.h"
 
 #define CLUSTER_FILE "cluster.conf"
 

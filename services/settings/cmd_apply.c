@@ -18,11 +18,11 @@
 #include "services/share-files/removed.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/config/config.h"
-#include "src/syntax/difference.h"
+#include "src/base/tar.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "src/base/tar.h"
+#include "src/config/config.h"
+#include "src/syntax/difference.h"
 
 /* Settings that the cluster has. */
 struct present {

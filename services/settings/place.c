@@ -14,8 +14,8 @@
 
 #include "src/base/log.h"
 #include "src/base/tree.h"
-#include "src/cli/client.h"
 #include "src/base/unpack.h"
+#include "src/cli/client.h"
 
 #define NEXT	  ".next" /* below the directory: nobody looks there for services */
 #define RELOAD_MS 60000

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "src/site/serving.h"
 #include "services/share-files/seed.h"
-#include "src/site/staging.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/site/serving.h"
+#include "src/site/staging.h"
 
 #define TAKE_MS	    30000 /* for the other node: to begin, and to end once it serves no more */
 #define LOOK_MS	    100

@@ -12,6 +12,7 @@
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
 #include "src/config/cluster.h"
+#include "src/site/site.h"
 
 #define SSH_KEYGEN "/usr/bin/ssh-keygen"
 #define SSH_USER   806 /* "ssh" of the images */

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "src/site/served.h"
 #include "services/import/htaccess.h"
+#include "src/site/served.h"
 #include "src/site/site.h"
 
 #define LEFT_OUT_NAMED 20

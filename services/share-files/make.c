@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "services/share-files/seed.h"
-#include "src/site/served.h"
 #include "services/share-files/share-files.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/site/served.h"
 
 /*
  * Where PHP keeps the site's sessions (php-cgi@). The directory gets its owner out of the site's

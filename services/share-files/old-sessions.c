@@ -19,12 +19,12 @@
 
 #include "services/php-cgi/feature.h"
 #include "services/share-files/feature.h"
-#include "src/site/serving.h"
 #include "services/share-files/old-sessions.h"
-#include "src/site/served.h"
 #include "services/ssh/uploads.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
 #include "src/worker/worker.h"
 
 #define PASS_MS	       (60 * 60 * 1000)

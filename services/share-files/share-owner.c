@@ -19,12 +19,12 @@
 #include <unistd.h>
 
 #include "services/share-files/feature.h"
-#include "src/site/serving.h"
-#include "src/site/served.h"
-#include "src/site/owners.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/tree.h"
+#include "src/site/owners.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS 200

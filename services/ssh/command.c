@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/site/served.h"
 #include "services/ssh/uploads.h"
+#include "src/site/served.h"
 
 /* The word at *line, unquoted in place, with its end; *line moves behind it. */
 static char *next_word(char **line)

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/site/site.h"
 #include "src/base/subprocess.h"
+#include "src/site/site.h"
 
 static void restore(const char *directory)
 {

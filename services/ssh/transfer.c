@@ -14,8 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/ssh/door.h"
 #include "services/ssh/command.h"
+#include "services/ssh/door.h"
 #include "services/ssh/feature.h"
 #include "services/ssh/pump.h"
 #include "services/ssh/site_mode.h"

@@ -3,8 +3,8 @@
 #define SUPERVISOR_CLI_CLIENT_H
 
 #include "src/cli/options.h"
-#include "src/control/protocol.h"
 #include "src/cli/verbs.h"
+#include "src/control/protocol.h"
 
 /* Put the name of a service, or of a node, into the request; -1 with a message when none can be
  * called so. */

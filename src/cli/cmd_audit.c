@@ -6,10 +6,10 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
-#include "src/clusterfile/reader.h"
-#include "src/config/config.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
+#include "src/clusterfile/reader.h"
+#include "src/config/config.h"
 #include "src/feature/feature.h"
 #include "src/process/audit.h"
 #include "src/process/seccomp.h"

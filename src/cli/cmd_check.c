@@ -9,9 +9,9 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/cli/client.h"
 #include "src/clusterfile/reader.h"
 #include "src/compile/check.h"
-#include "src/cli/client.h"
 #include "src/feature/feature.h"
 #include "src/process/seccomp.h"
 

@@ -8,8 +8,8 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/x25519.h"
-#include "src/config/cluster.h"
 #include "src/cli/client.h"
+#include "src/config/cluster.h"
 
 #define KEY_TEXT_BYTES sodium_base64_ENCODED_LEN(KEY_BYTES, sodium_base64_VARIANT_ORIGINAL)
 

@@ -11,10 +11,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/embedded.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/base/embedded.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
 #include "src/process/learn.h"

@@ -12,9 +12,9 @@
 #include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
-#include "src/config/cluster.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
+#include "src/config/cluster.h"
 
 struct printer {
 	bool json, first;

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "src/base/log.h"
-#include "src/syntax/values.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
 #include "src/cli/names.h"
+#include "src/syntax/values.h"
 
 int cmd_operate(int argc, char **argv)
 {

@@ -5,9 +5,9 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
-#include "src/config/config.h"
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
+#include "src/config/config.h"
 
 struct printer {
 	bool json, first;

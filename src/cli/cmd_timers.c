@@ -5,11 +5,11 @@
 
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/cli/client.h"
+#include "src/cli/commands.h"
 #include "src/clusterfile/reader.h"
 #include "src/config/config.h"
 #include "src/config/timers.h"
-#include "src/cli/client.h"
-#include "src/cli/commands.h"
 
 #define DATA_PROFILE "data"
 

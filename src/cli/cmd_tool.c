@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/cli/verbs.h"
 #include "src/cli/commands.h"
+#include "src/cli/verbs.h"
 
 #define SCRIPT "../lib/supervisor/image/installed"
 

@@ -3,8 +3,8 @@
 #ifndef SUPERVISOR_CLI_NAMES_H
 #define SUPERVISOR_CLI_NAMES_H
 
-#include "src/config/config.h"
 #include "src/cli/client.h"
+#include "src/config/config.h"
 
 struct names {
 	size_t count;

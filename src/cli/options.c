@@ -6,10 +6,10 @@
 
 #include "src/base/log.h"
 #include "src/base/option.h"
-#include "src/syntax/values.h"
 #include "src/cli/answer.h"
 #include "src/cli/site_arguments.h"
 #include "src/cli/verbs.h"
+#include "src/syntax/values.h"
 
 #define PLACE(member) offsetof(struct client_options, member)
 

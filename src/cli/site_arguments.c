@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/site/site.h"
 #include "src/cli/client.h"
 #include "src/cli/verbs.h"
+#include "src/site/site.h"
 
 #define ASK_MS 2000
 

@@ -5,15 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/embedded.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
-#include "src/base/embedded.h"
-#include "src/cli/key_help.h"
-#include "src/feature/feature.h"
-#include "src/syntax/values.h"
 #include "src/cli/answer.h"
 #include "src/cli/commands.h"
+#include "src/cli/key_help.h"
 #include "src/cli/options.h"
+#include "src/feature/feature.h"
+#include "src/syntax/values.h"
 
 static int cmd_help(int argc, char **argv);
 static int cmd_version(int argc, char **argv);

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/syntax/lines.h"
 #include "src/clusterfile/site_keys.h"
 #include "src/config/timers.h"
+#include "src/syntax/lines.h"
 #include "src/syntax/values.h"
 
 /* docs/CLUSTER-FILE.md says why these. */

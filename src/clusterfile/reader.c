@@ -117,9 +117,12 @@ static bool find_self(struct config *config, struct loader *loader, struct node_
 static bool load(struct config *config, struct loader *loader)
 {
 	struct node_identity identity = {0};
-	bool good = load_cluster(config, loader);
+	bool good = true;
 
-	good &= load_identity(config, loader, &identity);
+	if (!loader->source->skip_cluster_files) {
+		good = load_cluster(config, loader);
+		good &= load_identity(config, loader, &identity);
+	}
 	loader->node.cluster = config->cluster;
 	good = good && find_self(config, loader, &identity);
 	sodium_memzero(&identity, sizeof(identity));

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/config/known_programs.h"
 #include "src/compile/load.h"
+#include "src/config/known_programs.h"
 
 struct check {
 	const struct config_source *source;

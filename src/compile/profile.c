@@ -2,8 +2,8 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "src/syntax/keys.h"
 #include "src/compile/load.h"
+#include "src/syntax/keys.h"
 
 #define WATCHDOG_MIN_MS 5000
 #define WATCHDOG_MAX_MS 600000

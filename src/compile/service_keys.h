@@ -4,11 +4,8 @@
 
 #include <sodium.h>
 
-#include "src/syntax/keys.h"
 #include "src/compile/load.h"
-
-#define READY_FD_MAX	  63
-#define RESTART_LIMIT_MAX 16 /* LIFE_RESTARTS_MAX */
+#include "src/syntax/keys.h"
 
 /* One service being read. */
 struct service_reader {

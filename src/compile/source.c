@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "src/base/embedded.h"
-#include "src/syntax/file.h"
 #include "src/compile/load.h"
+#include "src/syntax/file.h"
 
 static bool ends_with(const char *text, const char *suffix)
 {

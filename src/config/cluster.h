@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "src/base/arena.h"
-#include "src/syntax/report.h"
 #include "src/config/service.h"
+#include "src/syntax/report.h"
 
 #define CLUSTER_NODES_MAX     128
 #define CLUSTER_VOTERS_MAX    15 /* = LEASE_VOTERS_MAX */

@@ -7,8 +7,8 @@
 
 #include "src/base/arena.h"
 #include "src/config/cluster.h"
-#include "src/syntax/report.h"
 #include "src/config/service.h"
+#include "src/syntax/report.h"
 
 #define SERVICES_MAX	 512
 #define POOL_MEMBERS_MAX 64

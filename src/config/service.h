@@ -16,9 +16,10 @@
 
 #include "src/syntax/types.h"
 
-/* "NAME", "NAME@INSTANCE", "NAME:3" (third of a pool), with the NUL. */
+#define SERVICE_NAME_BYTES    64  /* "NAME", "NAME@INSTANCE", "NAME:3" (of a pool), with the NUL */
 #define LISTEN_FROM_MAX	      128 /* CLUSTER_NODES_MAX */
-#define SERVICE_NAME_BYTES    64
+#define READY_FD_MAX	      63
+#define RESTART_LIMIT_MAX     16 /* LIFE_RESTARTS_MAX */
 #define ON_DEMAND_SOCKETS_MAX 8
 #define DIGEST_BYTES	      16
 #define SERVICE_GROUPS_MAX    64 /* of /etc/group; a file names fewer */

@@ -13,9 +13,9 @@
 
 #include "src/cluster/words.h"
 #include "src/config/cluster.h"
-#include "src/syntax/report.h"
 #include "src/config/service.h"
 #include "src/service/notify_message.h"
+#include "src/syntax/report.h"
 
 #define CONTROL_MAGIC	    0x63746c61u /* "ctla": changes with the layout below */
 #define CONTROL_TEXT_BYTES  280

@@ -9,9 +9,9 @@
 #include <netinet/in.h>
 
 #include "src/cluster/state.h"
-#include "src/gossip/way.h"
 #include "src/gossip/seal.h"
 #include "src/gossip/votes.h"
+#include "src/gossip/way.h"
 #include "src/gossip/wire.h"
 
 #define PROCESS_SOCKET_FD 0

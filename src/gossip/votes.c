@@ -12,8 +12,8 @@
 
 #include "src/base/log.h"
 #include "src/gossip/process.h"
-#include "src/gossip/votes.h"
 #include "src/gossip/requests.h"
+#include "src/gossip/votes.h"
 
 #define OUT_LEASES   512
 #define OUT_FENCES   64

@@ -7,11 +7,11 @@
 
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/machine/watchdog.h"
 #include "src/init/cluster_setup.h"
 #include "src/init/fence_link.h"
 #include "src/init/history.h"
 #include "src/init/instance.h"
+#include "src/machine/watchdog.h"
 
 /* Pages that have waited for a sick disk get their answers from the peer's before the addresses move.
  * Else they would wait for the one and then for the other. */

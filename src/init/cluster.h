@@ -10,8 +10,8 @@
 
 #include "src/cluster/state.h"
 #include "src/cluster/words.h"
-#include "src/service/pulse.h"
 #include "src/init/supervise.h"
+#include "src/service/pulse.h"
 
 struct cluster_view {
 	/* Of the supervisor's configuration; NULL: no gossip process was started yet. All places

@@ -6,8 +6,8 @@
 #ifndef SUPERVISOR_INIT_CONDITIONS_H
 #define SUPERVISOR_INIT_CONDITIONS_H
 
-#include "src/service/candidate.h"
 #include "src/init/supervise.h"
+#include "src/service/candidate.h"
 
 /* Whether all conditions of a service's definition hold now. */
 bool conditions_hold(const struct supervisor *supervisor, const struct service_def *def);

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "src/base/log.h"
-#include "src/process/restrict.h"
 #include "src/init/links.h"
 #include "src/init/log_link.h"
+#include "src/process/restrict.h"
 
 /* What is told at once is no more than the ring holds; the rest comes in the next turn. */
 #define AT_ONCE_MAX 64

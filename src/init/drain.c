@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "src/base/log.h"
-#include "src/process/clients.h"
 #include "src/init/cluster.h"
 #include "src/init/instance.h"
+#include "src/process/clients.h"
 
 /* Until all siblings have heard that this node is not ready, and whom they had sent here just
  * before is connected; as long as turn-away.service waits. */

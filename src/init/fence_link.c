@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/machine/finish.h"
 #include "src/init/cluster.h"
 #include "src/init/instance.h"
+#include "src/machine/finish.h"
 
 #define EXIT_RESET 3
 

@@ -10,11 +10,11 @@
 
 #include "src/base/log.h"
 #include "src/base/utf8.h"
+#include "src/init/instance.h"
+#include "src/init/supervise.h"
 #include "src/process/cgroup.h"
 #include "src/process/spawn.h"
 #include "src/process/sweep.h"
-#include "src/init/instance.h"
-#include "src/init/supervise.h"
 
 #define AGAIN_MS	 200
 #define OUTPUT_BYTES_MAX 65536 /* what a helper may write before its output is closed */

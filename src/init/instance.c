@@ -12,8 +12,6 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/process/spawn.h"
-#include "src/process/sweep.h"
 #include "src/init/demand.h"
 #include "src/init/denials.h"
 #include "src/init/filters.h"
@@ -22,6 +20,8 @@
 #include "src/init/log_link.h"
 #include "src/init/main_process.h"
 #include "src/init/ready.h"
+#include "src/process/spawn.h"
+#include "src/process/sweep.h"
 
 #define AGAIN_MS     200
 #define LEFTOVERS_MS 20

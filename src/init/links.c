@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/service/pulse.h"
 #include "src/init/cluster.h"
 #include "src/init/fence_link.h"
 #include "src/init/instance.h"
 #include "src/init/log_link.h"
+#include "src/service/pulse.h"
 
 static struct instance *find(const struct supervisor *sv, const char *name)
 {

@@ -16,8 +16,8 @@
 
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/log/message.h"
 #include "src/init/instance.h"
+#include "src/log/message.h"
 
 /* linux/mount.h, since 5.2 */
 #define SYS_OPEN_TREE 428

@@ -15,7 +15,13 @@
 
 #include "src/base/log.h"
 #include "src/base/option.h"
+#include "src/init/caller.h"
+#include "src/init/compiler.h"
+#include "src/init/links.h"
+#include "src/init/log_link.h"
+#include "src/init/reload.h"
 #include "src/init/server.h"
+#include "src/init/supervise.h"
 #include "src/machine/crash.h"
 #include "src/machine/emergency.h"
 #include "src/machine/finish.h"
@@ -24,11 +30,6 @@
 #include "src/machine/power_button.h"
 #include "src/machine/watchdog.h"
 #include "src/process/seccomp.h"
-#include "src/init/caller.h"
-#include "src/init/links.h"
-#include "src/init/log_link.h"
-#include "src/init/reload.h"
-#include "src/init/supervise.h"
 
 #define GIVE_UP_SECONDS 10
 
@@ -297,7 +298,7 @@ static struct config *load(const struct supervisor *sv, const struct options *op
 	static struct config_report report;
 
 	crash_doing("read the configuration", options->source.directory);
-	struct config *config = config_load(&options->source, &report);
+	struct config *config = compiler_load(&options->source, COMPILE_AT_BOOT, &report);
 	print_findings(&report); /* of single services, if there is a configuration */
 	if (config)
 		return config;

@@ -12,9 +12,9 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/process/sweep.h"
 #include "src/init/instance.h"
 #include "src/init/ready.h"
+#include "src/process/sweep.h"
 
 #define ANCESTORS_MAX 64 /* looked at; who has more is nobody's descendant */
 

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/process/pidfd_info.h"
-#include "src/service/notify_message.h"
 #include "src/init/main_process.h"
 #include "src/init/notify_files.h"
+#include "src/process/pidfd_info.h"
+#include "src/service/notify_message.h"
 
 #define ERRNO_MAX	   4095 /* of the kernel */
 #define DRAIN_MAX	   1024 /* more than the kernel queues (net.unix.max_dgram_qlen) */

@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "src/base/log.h"
-#include "src/process/clients.h"
 #include "src/init/instance.h"
 #include "src/init/links.h"
 #include "src/init/log_link.h"
 #include "src/init/ready.h"
+#include "src/process/clients.h"
 
 /* No file tells of a fork, or of the end of a connection: it is looked for, less often the longer
  * it takes. */

@@ -16,9 +16,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "src/init/helper.h"
 #include "src/service/health.h"
 #include "src/service/life.h"
-#include "src/init/helper.h"
 
 struct instance;
 

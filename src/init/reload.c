@@ -7,15 +7,16 @@
 #include <sys/stat.h>
 
 #include "src/base/log.h"
-#include "src/machine/machine.h"
+#include "src/init/cluster.h"
+#include "src/init/compiler.h"
 #include "src/init/edges.h"
 #include "src/init/filters.h"
-#include "src/init/cluster.h"
 #include "src/init/instance.h"
 #include "src/init/links.h"
 #include "src/init/live.h"
 #include "src/init/reload_plan.h"
 #include "src/init/verify.h"
+#include "src/machine/machine.h"
 
 static struct reload_outcome outcome; /* of the last attempt */
 
@@ -351,7 +352,7 @@ static bool prepare(struct supervisor *sv, const struct config_source *source, b
 		    struct reload_plan *plan)
 {
 	struct config_report *report = &outcome.findings;
-	struct config *config = config_load(source, report);
+	struct config *config = compiler_load(source, COMPILE_AT_RELOAD, report);
 
 	/* A slow machine may need longer for that than a lease is held without a word: it was
 	 * renewed meanwhile, and what serves by it goes on. */
@@ -423,7 +424,7 @@ static bool is_cluster_changed(struct supervisor *sv)
 
 	begin();
 	source.profile = NULL;
-	struct config *config = config_load(&source, &outcome.findings);
+	struct config *config = compiler_load(&source, COMPILE_AT_RELOAD, &outcome.findings);
 	const bool changed = config && config->cluster && is_other_cluster(sv->config, config);
 	if (!config)
 		refused();

@@ -11,8 +11,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "src/service/life.h"
 #include "src/init/helper.h"
+#include "src/service/life.h"
 
 struct instance;
 

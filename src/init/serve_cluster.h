@@ -2,8 +2,8 @@
 #ifndef SUPERVISOR_INIT_SERVE_CLUSTER_H
 #define SUPERVISOR_INIT_SERVE_CLUSTER_H
 
-#include "src/init/client_progress.h"
 #include "src/control/protocol.h"
+#include "src/init/client_progress.h"
 #include "src/init/supervise.h"
 
 /* How long whoever is asked may take to begin. */

@@ -3,10 +3,10 @@
 #include <stdio.h>
 
 #include "src/config/known_programs.h"
-#include "src/init/serve_members.h"
 #include "src/init/denials.h"
 #include "src/init/instance.h"
 #include "src/init/lock_down.h"
+#include "src/init/serve_members.h"
 
 const char *status_word(const struct graph_service *s)
 {

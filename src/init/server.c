@@ -11,18 +11,18 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/init/client_progress.h"
 #include "src/control/protocol.h"
+#include "src/init/caller.h"
+#include "src/init/client_progress.h"
+#include "src/init/cluster.h"
+#include "src/init/instance.h"
+#include "src/init/reload.h"
 #include "src/init/serve_cluster.h"
 #include "src/init/serve_members.h"
 #include "src/init/serve_reload.h"
 #include "src/init/serve_status.h"
-#include "src/machine/finish.h"
-#include "src/init/caller.h"
-#include "src/init/cluster.h"
-#include "src/init/instance.h"
-#include "src/init/reload.h"
 #include "src/init/verify.h"
+#include "src/machine/finish.h"
 
 #define CLIENTS_MAX 64
 /* The rest is for those that are answered at once. */

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/process/spawn.h"
 #include "src/init/cluster.h"
 #include "src/init/conditions.h"
 #include "src/init/instance.h"
+#include "src/process/spawn.h"
 #include "src/service/gate.h"
 
 #define CALM_MS	 3000  /* what has just ended, or come to the lease's end, has left others to do */

@@ -16,8 +16,6 @@
 
 #include "src/base/log.h"
 #include "src/base/random.h"
-#include "src/machine/crash.h"
-#include "src/process/sweep.h"
 #include "src/init/cluster.h"
 #include "src/init/conditions.h"
 #include "src/init/demand.h"
@@ -35,6 +33,8 @@
 #include "src/init/reload.h"
 #include "src/init/verify.h"
 #include "src/init/wind_up.h"
+#include "src/machine/crash.h"
+#include "src/process/sweep.h"
 
 /* All services together have this long to stop unless the profile says otherwise; then what is left
  * is killed. Longer than the longest stop-timeout shipped. */

@@ -18,6 +18,10 @@
 
 #include "src/base/loop.h"
 #include "src/compile/compile.h"
+#include "src/init/prefork.h"
+#include "src/init/probe.h"
+#include "src/init/reload_command.h"
+#include "src/init/standby.h"
 #include "src/process/cgroup.h"
 #include "src/process/denied.h"
 #include "src/process/listen.h"
@@ -25,10 +29,6 @@
 #include "src/process/seccomp.h"
 #include "src/service/graph.h"
 #include "src/service/notify_message.h"
-#include "src/init/prefork.h"
-#include "src/init/probe.h"
-#include "src/init/reload_command.h"
-#include "src/init/standby.h"
 
 #define STATUS_BYTES	    120
 #define REASON_BYTES	    160

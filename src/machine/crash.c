@@ -13,8 +13,8 @@
 #include <ucontext.h>
 #include <unistd.h>
 
-#include "src/base/log.h"
 #include "src/base/embedded.h"
+#include "src/base/log.h"
 
 #define STACK_BYTES    32768
 #define LINE_BYTES     512

@@ -19,8 +19,8 @@
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/base/subprocess.h"
-#include "src/machine/crash.h"
 #include "src/kernel/mounts.h"
+#include "src/machine/crash.h"
 #include "src/machine/watchdog.h"
 
 #define TERM_MS	      3000

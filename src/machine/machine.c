@@ -16,11 +16,11 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
-#include "src/kernel/modules.h"
 #include "src/base/tar.h"
 #include "src/base/unpack.h"
 #include "src/kernel/disks.h"
 #include "src/kernel/kernel_file.h"
+#include "src/kernel/modules.h"
 
 #define CONFIG_DISK	  "serial:config"
 #define CONFIG_DISK_BYTES (4u << 20)

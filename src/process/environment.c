@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "src/base/small_file.h"
-#include "src/syntax/environment_names.h"
 #include "src/process/text.h"
+#include "src/syntax/environment_names.h"
 
 #define VARIABLES_MAX 1024
 #define MADE_BYTES    4096 /* of the variables that we make; the others stay where they are */

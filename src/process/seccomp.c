@@ -13,8 +13,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "src/base/random.h"
 #include "src/base/embedded.h"
+#include "src/base/random.h"
 #include "src/process/seccomp_names.h"
 
 #define GROUPS_FILE	 "services/seccomp/groups.in"

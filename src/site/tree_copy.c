@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/log.h"
 #include "src/site/served.h"
 #include "src/site/staging.h"
-#include "src/base/log.h"
 
 #define COPY_BYTES     (1u << 20)
 #define DIRECTORY_MODE 0755

@@ -127,6 +127,7 @@ def complete(node, line):
 
 def test_a_shell_completes_verbs_options_and_services(node):
     assert complete(node, "supervisor st") == {"status", "start", "stop"}
+    assert complete(node, "supervisor help warm") == {"warm-up"}
     assert complete(node, "supervisor restart --n") == {"--no-wait"}
     assert complete(node, "supervisor restart sl") == {"sleeper"}
     assert complete(node, "supervisor stop sleeper pool:") == {"1", "2"}  # bash takes words apart at colons

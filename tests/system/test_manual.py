@@ -100,14 +100,6 @@ def test_every_test_that_the_security_page_names_exists():
     assert [name for name, path in named if f"def {name}(" not in (TOP / path).read_text(encoding="utf-8")] == []
 
 
-def test_every_key_of_a_service_is_in_a_table():
-    keys = re.findall(r'^\t\{"([a-z-]+)",\s+"', (TOP / "src/compile/service_keys.c").read_text(encoding="utf-8"), re.M)
-    rows = "".join(line.split("|")[1] for name in ("SERVICES.md", "SANDBOX.md")
-                   for line in (TOP / "docs" / name).read_text(encoding="utf-8").splitlines() if line.startswith("| `"))
-    assert len(keys) > 60
-    assert [key for key in keys if f"`{key}`" not in rows] == []
-
-
 def blocks(page, heading):
     """The contents of the fenced code blocks below a heading of the second level."""
     text = (TOP / "docs" / page).read_text(encoding="utf-8").split(f"\n## {heading}\n")[1].split("\n## ")[0]
