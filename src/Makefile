@@ -107,7 +107,6 @@ endif
 # --- the product
 
 $(BUILD)/supervisor.debug: $(OBJECTS) $(OUT)/flags
-	@echo "LINK $@"
 	@$(LINK) -o $@ $(OBJECTS) $(LIBS) $(MUSL)/crtn.o
 
 $(BUILD)/supervisor: $(BUILD)/supervisor.debug
@@ -121,24 +120,20 @@ $(OUT)/libsupervisor.a: $(LIBRARY_OBJECTS)
 	@ar rcs $@ $^
 
 $(OUT)/supervisor: $(OUT)/src/main.o $(OUT)/libsupervisor.a $(OUT)/flags
-	@echo "LINK $@"
 	@$(LINK) -o $@ $(OUT)/src/main.o $(OUT)/libsupervisor.a $(LIBS)
 
 $(UNIT): $(OUT)/%: $(OUT)/tests/unit/%.o $(OUT)/libsupervisor.a $(OUT)/flags
-	@echo "LINK $@"
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libsupervisor.a -lcmocka $(LIBS)
 
 $(OUT)/test_membership $(OUT)/test_membership_rules: $(filter-out %/main.o,$(SIM_OBJECTS))
 
 $(OUT)/sim: $(SIM_OBJECTS) $(SIM_PROTOCOL) $(OUT)/flags
-	@echo "LINK $@"
 	@$(LINK) -o $@ $(SIM_OBJECTS) $(SIM_PROTOCOL) $(LIBS)
 
 # Without libFuzzer, a target only replays its corpus.
 FUZZ_MAIN := $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,$(OUT)/tests/fuzz/replay.o)
 
 $(FUZZ): $(OUT)/%: $(OUT)/tests/fuzz/%.o $(filter %.o,$(FUZZ_MAIN)) $(OUT)/libsupervisor.a $(OUT)/flags
-	@echo "LINK $@"
 	@$(LINK) -o $@ $< $(FUZZ_MAIN) $(OUT)/libsupervisor.a $(LIBS)
 
 # --- objects; all are made anew when the flags change
@@ -149,12 +144,10 @@ $(OUT)/generated/%.o: $(BUILD)/%.c $(OUT)/flags
 
 $(OUT)/tests/%.o: tests/%.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@echo "CC $<"
 	@$(CC) $(CFLAGS) -Wno-missing-prototypes -c -o $@ $<
 
 $(OUT)/%.o: %.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@echo "CC $<"
 	@$(CC) $(CFLAGS) -c -o $@ $<
 
 # $(call replace,FILE): puts FILE.new in FILE's place unless it is the same.

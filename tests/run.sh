@@ -75,13 +75,13 @@ noted_step() { # TEXT COMMAND…
 }
 
 make_variant() { # VARIANT GOAL
-	make -f src/Makefile -j "${JOBS:-$(nproc)}" VARIANT="$1" BUILD="$BUILD" "$2"
+	make -s -k -f src/Makefile -j "${JOBS:-$(nproc)}" VARIANT="$1" BUILD="$BUILD" "$2"
 }
 
 # --- check
 
 check_shell() {
-	git ls-files -z | xargs -0 grep -lZE '^#!/bin/(ba)?sh|^# shellcheck shell=' |
+	git ls-files -z -- ':!*.md' | xargs -0 grep -lZE '^#!/bin/(ba)?sh|^# shellcheck shell=' |
 		xargs -0 shellcheck -x
 }
 

@@ -233,7 +233,8 @@ const char *source_template(struct loader *loader, const struct place *place,
 		const char *former =
 			arena_printf(loader->arena, "%s/services/%.*s/%s", loader->directory,
 				     (int)strcspn(service->name, "@"), service->name, name);
-		if (former && !service->built_in && access(former, F_OK) == 0) {
+		struct stat status;
+		if (former && !service->built_in && stat(former, &status) == 0) {
 			path = former;
 			error = file_read(loader->scratch, path, &text);
 		}

@@ -54,7 +54,7 @@ static size_t make_cluster(const uint8_t *data, size_t size)
 	};
 	const size_t bytes = cluster_state_bytes(&any.cluster);
 	for (; size >= 3; data += 3, size -= 3)
-		any.byte[(data[0] << 8 | data[1]) % bytes] = data[2];
+		any.byte[(size_t)(data[0] << 8 | data[1]) % bytes] = data[2];
 	return bytes;
 }
 

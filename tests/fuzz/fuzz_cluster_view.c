@@ -50,7 +50,7 @@ static size_t change_state(struct cluster_state *state, const uint8_t *data, siz
 	const size_t count = data[0] % 16, bytes = cluster_state_bytes(state);
 
 	for (size_t i = 0; i < count && 4 + 3 * i <= size; i++)
-		((uint8_t *)state)[(data[1 + 3 * i] << 8 | data[2 + 3 * i]) % bytes] =
+		((uint8_t *)state)[(size_t)(data[1 + 3 * i] << 8 | data[2 + 3 * i]) % bytes] =
 			data[3 + 3 * i];
 	return 1 + 3 * count;
 }

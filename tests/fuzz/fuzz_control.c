@@ -5,6 +5,7 @@
  *
  * The input: packets, each with its length (two bytes) before it.
  */
+#include "src/clusterfile/reader.h"
 #include "src/init/server.c"
 
 #include <stdint.h>
@@ -50,6 +51,7 @@ static void set_up(void)
 	config = (struct config){.profile = "fuzz", .service = service, .service_count = SERVICES};
 	sv.config = &config;
 	sv.source.profile = "none"; /* there is no such one: each reload is refused */
+	sv.source.reader = &cluster_reader;
 	sv.source.directory = "/nonexistent";
 	sv.loop = loop;
 	sv.cgroups.fd = -1;

@@ -67,7 +67,7 @@ static void judge(const struct records *records, const struct script *script)
 	cluster.node_count = 3;
 	for (size_t i = 0; i < 3; i++)
 		strcpy(cluster.node[i].name, names[i]);
-	cluster.node[2].address.address.s_addr = script->size % 3;
+	cluster.node[2].address.address.s_addr = (in_addr_t)(script->size % 3);
 	grace_judge(&grace, records, script->size % 5 * 1000, is_connected);
 }
 

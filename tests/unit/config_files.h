@@ -108,7 +108,7 @@ static struct config *config_try(const char *profile, const char *node)
 	return config_load(&source, &config_report);
 }
 
-static struct config *config_good(const char *profile, const char *node)
+static inline struct config *config_good(const char *profile, const char *node)
 {
 	struct config *config = config_try(profile, node);
 	for (size_t i = 0; i < config_report.count && i < CONFIG_FINDINGS_MAX; i++)

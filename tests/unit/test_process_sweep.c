@@ -91,10 +91,9 @@ static bool reap(struct sweep_run *run, pid_t sweep, int options, int *sweep_sta
 static enum sweep_result sweep_now(struct sweep_run *run, int *killed)
 {
 	enum sweep_result result = SWEEP_LEFT;
-	struct timespec start;
+	const uint64_t start = clock_now_ms(CLOCK_MONOTONIC);
 
-	clock_gettime(CLOCK_MONOTONIC, &start);
-	while (result == SWEEP_LEFT && elapsed_ms(&start) < PATIENCE_MS) {
+	while (result == SWEEP_LEFT && clock_now_ms(CLOCK_MONOTONIC) - start < PATIENCE_MS) {
 		pid_t sweep = sweep_start(run);
 		int status = -1;
 		assert_true(sweep > 0);
@@ -206,11 +205,10 @@ static void test_one_that_runs_without_an_environment_is_looked_at_again(void **
 	assert_int_equal(read(out[0], &byte, 1), 1);
 	close(out[0]);
 	close(out[1]);
-	struct timespec start;
-	clock_gettime(CLOCK_MONOTONIC, &start);
+	const uint64_t start = clock_now_ms(CLOCK_MONOTONIC);
 	struct sweep_run run = {.invocation = MINE, .is_known = nobody};
 	assert_int_equal(sweep_now(&run, &killed), SWEEP_CLEAN);
-	assert_true(elapsed_ms(&start) >= SWEEP_MS);
+	assert_true(clock_now_ms(CLOCK_MONOTONIC) - start >= SWEEP_MS);
 	assert_int_equal(killed, 0);
 	end(pid);
 }

@@ -117,7 +117,7 @@ static void is_not_held_up_by_what_a_page_has_made(void **state)
 	make("e", S_IFDIR | 0750, OLD, WEB);
 	make("e/.sessions", S_IFDIR | 0700, OLD, WEB);
 	int fd = open("e", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	for (int i = 0; i < 2 * DEPTH_MAX; i++) {
+	for (int i = 0; i < 2 * TREE_DEPTH_MAX; i++) {
 		assert_int_equal(mkdirat(fd, "d", 0755), 0);
 		int next = openat(fd, "d", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		close(fd);
