@@ -25,8 +25,7 @@ LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wformat=2 -Wvla -Werror
 # The last of those that fit counts, and the libraries may lie below the sources.
-COMMON := -std=gnu11 -D_GNU_SOURCE -I. -MMD -MP -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build \
-	-ffile-prefix-map=$(STATIC)=static -ffile-prefix-map=$(realpath $(STATIC))=static
+COMMON := -std=gnu11 -D_GNU_SOURCE -I. -MMD -MP -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build
 
 # Where the kernel randomizes addresses with 32 bits instead of 28, it puts about every seventh
 # position-independent program where the sanitizers of gcc 12 and clang 14 have their heap.
@@ -47,6 +46,7 @@ TOOLS := $(MACHINE)-linux-gnu-
 endif
 CFLAGS := $(COMMON) $(WARNINGS) -Os -fPIE -ffunction-sections -fdata-sections \
 	-fstack-protector-strong -fstack-clash-protection -fno-asynchronous-unwind-tables \
+	-ffile-prefix-map=$(STATIC)=static -ffile-prefix-map=$(realpath $(STATIC))=static \
 	-isystem $(STATIC)/include -isystem $(STATIC)/kernel-headers
 # musl-gcc's own link rules know no static-pie, so the start files and libraries are named here.
 LINK := $(TOOLS)gcc -nostdlib -static-pie -Wl,-z,relro,-z,now,-z,noexecstack,--gc-sections \

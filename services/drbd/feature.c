@@ -10,7 +10,7 @@ static const struct verb verbs[] = {
 	{"fence", cmd_fence, "discard NODE [--yes] [--no-wait]",
 	 "discard writes that only this disk has"},
 	{"fence-peer", cmd_fence_peer, "[RESOURCE]",
-	 "DRBD's handler: exits 7 if the peer is fenced"},
+	 "DRBD's handler: exit 7 if peer is fenced"},
 	{0},
 };
 

@@ -35,7 +35,7 @@ static const struct verb first_verbs[] = {
 	{"start", cmd_operate, "SERVICE... [--force] [--no-wait]",
 	 "start a service and what it requires"},
 	{"stop", cmd_operate, "SERVICE... [--force] [--no-wait]",
-	 "stop a service; --force: its dependents too"},
+	 "stop a service; --force: dependents too"},
 	{"restart", cmd_operate, "SERVICE... [--force] [--no-wait]",
 	 "stop a service, then start it"},
 	{"reload", cmd_reload, "[SERVICE] [--no-wait]",

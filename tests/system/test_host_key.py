@@ -13,7 +13,7 @@ def data_node(files=None):
 
 def test_a_new_disk_gets_a_key_that_only_sshd_may_read():
     with data_node() as node:
-        node.wait_state("share-dirs", "done")
+        node.wait_state("share-dirs", "ready")
         public = node.in_network("ssh-keygen", "-y", "-f", KEY)
         assert public.stdout.startswith("ssh-ed25519 "), public.stderr + node.ctl("log", "share-dirs").stdout
         assert node.in_network("stat", "-c", "%a %u %g", KEY).stdout == "400 806 806\n"
@@ -22,11 +22,11 @@ def test_a_new_disk_gets_a_key_that_only_sshd_may_read():
 
 def test_an_existing_key_is_kept():
     with data_node({KEY[1:]: "the key that clients know"}) as node:
-        node.wait_state("share-dirs", "done")
+        node.wait_state("share-dirs", "ready")
         assert node.in_network("cat", KEY).stdout == "the key that clients know"
 
 
 def test_a_key_that_a_power_cut_has_interrupted_is_not_used():
     with data_node({"srv/.ssh/.a1B2c3/key": "-----BEGIN OPENSSH"}) as node:
-        node.wait_state("share-dirs", "done")
+        node.wait_state("share-dirs", "ready")
         assert node.in_network("ssh-keygen", "-y", "-f", KEY).stdout.startswith("ssh-ed25519 ")

@@ -234,7 +234,7 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
                 ("/none",): "read /none: No such file"}.items():
             refused = certificate(s, "put", "a.example", *files)
             assert refused.returncode == 1 and expected in refused.stderr, refused.stderr
-        assert "expected a [share" in certificate(s, "put", "c.example", good, key).stderr
+        assert "expected a [site" in certificate(s, "put", "c.example", good, key).stderr
         assert certificate(s, "put", "a.example", *begins_in(tmp_path / "now", 5, "a.example")).returncode == 0
         with open(good, encoding="ascii") as chain, open(key, encoding="ascii") as secret:
             taken = certificate(s, "put", "a.example", "--json", input=chain.read() + secret.read())

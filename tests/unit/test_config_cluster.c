@@ -518,7 +518,7 @@ static const struct refused refused[] = {
 	    "c:20: prefer: found \"web7\", expected the name of a node"),
 	ROW(TOP NODES "[address web]\naddress = 10.77.0.100/24\nrole = web\nprefer = data1\n",
 	    "c:20: prefer: found node \"data1\" of role data, expected one of role web"),
-	ROW(TOP NODES WEB "[share a]\n", "c:21: share: found no key \"address\", expected one"),
+	ROW(TOP NODES WEB "[share a]\n", "c:21: site: found no key \"address\", expected one"),
 	ROW(TOP NODES WEB "[share a]\naddress = web\n",
 	    "c:22: address: found address \"web\" of role web, expected one of role data"),
 	ROW(TOP NODES WEB "[share a]\naddress = nfs-x\n",

@@ -14,7 +14,7 @@ import time
 import pytest
 
 from nodes import NODES, TOP, USERS, CommandFailed, agent, at_once, of_role, wait_for
-from test_5_storage import count_on, is_alone, make_trouble, only_in_soak, visits, whole_again
+from test_5_storage import count_on, is_alone, make_trouble, visits, whole_again
 
 LIMIT_S = 15  # of data1's watchdog, until the last test resets that node
 RESET_TRACE = "sysrq: Show Blocked State"
@@ -111,7 +111,7 @@ def test_a_wrong_usage_is_recounted(troubled):
     assert troubled.fcgi("php1", "large.php", share="b.example", name="counted")["done"]
 
 
-@pytest.mark.parametrize("rate", ["30", pytest.param("hang", marks=only_in_soak)])
+@pytest.mark.parametrize("rate", ["30", "hang"])
 def test_a_server_that_waits_for_slow_disks_is_not_reset(troubled, rate):
     """Both disks, as on one SAN: with one, the other node would go on alone. Fencing may still reset a node whose disk is the last to answer
     again, so the watchdog's own traces are what counts."""
