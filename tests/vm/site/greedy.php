@@ -61,7 +61,7 @@ function task(): void
 	$said = stream_get_contents($pipes[1]);
 	proc_close($php);
 	file_put_contents('task.json', json_encode(['node' => gethostname(), 'home' => getenv('HOME'), 'php' => $said]));
-	hold_memory(400, 0);
+	hold_memory(150, 0); // more than the site may have; more than the machine has would be refused at once
 }
 
 if (PHP_SAPI === 'cli')
