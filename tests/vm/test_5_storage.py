@@ -62,7 +62,8 @@ def count_on(cluster, before):
 def test_the_data_machines_leave_room_for_new_files(cluster):
     """Both had set most of a small disk aside for what files hold. No new file could have that, so 2,000 of them were all that it took."""
     visits(cluster)
-    assert cluster.fcgi("php1", "fill.php", do="look")["free"] > recipe.DATA_MIB << 19
+    # What an earlier test has deleted is freed in the background.
+    wait_for("half of the disk is free", lambda: cluster.fcgi("php1", "fill.php", do="look")["free"] > recipe.DATA_MIB << 19)
 
 
 def test_a_killed_lock_control_comes_back_under_the_mounted_filesystem(cluster):
