@@ -7,7 +7,9 @@ KEY = "/srv/.ssh/host-key"
 
 
 def data_node(files=None):
-    services = {"share-dirs": of("share-files", "share-dirs").replace("/data", "/srv"), "ocfs2": NOTHING, "share-files": NOTHING}
+    # A sanitized program looks for leaks by ptrace(2), which the sandbox forbids.
+    shipped = of("share-files", "share-dirs").replace("/data", "/srv") + "environment = ASAN_OPTIONS=detect_leaks=0\n"
+    services = {"share-dirs": shipped, "ocfs2": NOTHING, "share-files": NOTHING}
     return Site(services, "log share-dirs", files)
 
 
