@@ -9,8 +9,7 @@ static const struct verb verbs[] = {
 	 "confirm that the other data node is off"},
 	{"fence", cmd_fence, "discard NODE [--yes] [--no-wait]",
 	 "discard writes that only this disk has"},
-	{"fence-peer", cmd_fence_peer, "[RESOURCE]",
-	 "DRBD's handler: exit 7 if peer is fenced"},
+	{"fence-peer", cmd_fence_peer, "[RESOURCE]", "DRBD's handler: exit 7 if peer is fenced"},
 	{0},
 };
 
