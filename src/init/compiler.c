@@ -49,7 +49,7 @@ static _Noreturn void run_child(const struct config_source *given, struct config
 		_exit(errno);
 	/* Filters that are made here would be lost. */
 	if (source.filter_good)
-		source.filter_good = seccomp_known;
+		source.filter_good = filter_known;
 	const char *failed = compiler_sandbox_enter(&source);
 	if (failed)
 		not_compiled(report, "the compiler's sandbox: %s: %s", failed, strerror(errno));

@@ -102,3 +102,11 @@ bool filter_good(const struct words *words, char *error, size_t error_bytes)
 {
 	return filter_get(words, error, error_bytes) != NULL;
 }
+
+bool filter_known(const struct words *words, char *error, size_t error_bytes)
+{
+	for (const struct filter *filter = filters; filter; filter = filter->next)
+		if (is_of(filter, words))
+			return true;
+	return seccomp_known(words, error, error_bytes);
+}

@@ -21,5 +21,7 @@ void filters_keep(const struct seccomp_program *program); /* NULL is fine */
 void filters_end(void);
 /* As config_source.filter_good wants it. */
 bool filter_good(const struct words *words, char *error, size_t error_bytes);
+/* The same, but it makes no filter. Words that have one are not parsed again. */
+bool filter_known(const struct words *words, char *error, size_t error_bytes);
 
 #endif
