@@ -139,7 +139,8 @@ def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converte
         assert cluster.get("/current/v.txt")[1].strip() == "release-7"
         wait_for("the applied header", lambda: response_headers(cluster)["X-Stored"] == "203ad2c")
         wait_for("the stored certificate", lambda: fingerprint(cluster).startswith("30e9d878"))
-        wait_for("the quota", lambda: [site["bytes_limit"] for site in json.loads(cluster.do("data1", "quota", "--json"))] == [20 << 20])
+        wait_for("the quota", lambda: ("a.example", 20 << 20) in [
+            (site["site"], site["bytes_limit"]) for site in json.loads(cluster.do("data1", "quota", "--json"))])
         wait_for("the rows", lambda: sql("SELECT COUNT(*), SUM(id) FROM orders") == ["500", "125250"])
         assert sql("SELECT DATABASE()") == ["a.example"]
         engine = "SELECT engine FROM information_schema.tables WHERE table_name = 'old'"

@@ -118,6 +118,7 @@ def test_uploads_survive_the_machines_that_they_pass(tmp_path, measured):
     with own_machines("transfer") as cluster:
         cluster.make_site()
         cluster.up()
+        cluster.favour_data()  # `apply` keeps all six busy at once
         owner = Owner(cluster, str(tmp_path))
         wait_for("the first connection", lambda: owner.run(owner.sftp(), "pwd\n").returncode == 0)
         goes_on(cluster, owner, "film.bin", owner.sftp("-l", "8000"), owner.sftp(), lambda: php_node(cluster), measured)
