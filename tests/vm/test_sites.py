@@ -121,7 +121,6 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
         cluster.make_site(b=PAGES)
         cluster.up("--database")
         cluster.wait_home()
-        cluster.favour_data()  # `apply` keeps all six busy at once
         assert says(cluster, "/large.php", "b.example") == "made"
         with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
             before = file.read()
