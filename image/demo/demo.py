@@ -411,17 +411,26 @@ class Demo:
     # --- off
 
     def ask_off(self, machine):
+        """Until the request has arrived: a QEMU that was started a moment ago has no sockets yet."""
+        deadline = time.monotonic() + self.off_seconds
+        while not self.try_off(machine) and time.monotonic() < deadline:
+            if machine.process.wait(0.2):
+                return
+
+    def try_off(self, machine):
+        """Whether the machine has taken the request, or QEMU has pressed its power button."""
         try:
             code, _, errors = agent.run(self.state, machine.ctl_ports, ["poweroff"], 10)
-            if code != 0:
-                say(f"{machine.name}: poweroff: {errors.decode('utf-8', 'replace').strip()}")
-                machine.qmp("system_powerdown")
+            if code == 0:
+                return True
+            say(f"{machine.name}: poweroff: {errors.decode('utf-8', 'replace').strip()}")
         except agent.NoAnswer:
-            machine.qmp("system_powerdown")  # it may well go on: going off is how it answers
+            pass  # it may well go on: going off is how it answers
         except agent.Refused as error:
-            if not error.is_goodbye():
-                say(f"{machine.name}: {error}")
-                machine.qmp("system_powerdown")
+            if error.is_goodbye():
+                return True
+            say(f"{machine.name}: {error}")
+        return machine.qmp("system_powerdown")
 
     def power_off(self, chosen):
         """Orderly, all of `chosen` at once; what is not off by the deadline is cut off. Returns the names of those."""
@@ -619,7 +628,11 @@ def verb_apply(demo, words):
     content.seek(0)
     for machine in demo.cluster.machines.values():
         if machine.role == "data" and demo.phase(machine)[0] == "ready":
-            return agent.request(demo.state, machine.ctl_ports, agent.FEED, agent.arguments(["apply", "-", "--yes"]), pass_on, source=content)
+            try:
+                return agent.request(demo.state, machine.ctl_ports, agent.FEED, agent.arguments(["apply", "-", "--yes"]), pass_on,
+                                     demo.up_seconds, source=content)
+            except agent.NoAnswer as error:  # a machine that resets itself keeps its ports open
+                raise DemoError(f"{machine.name}: {error}; the file may or may not be applied: apply it again") from error
     raise DemoError("no data machine is ready")
 
 

@@ -5,6 +5,7 @@ FAKE_QEMU names a directory; the file NODE in it may hold words that make the ma
     dies      ends at once, with a complaint
     panics    speaks, never answers, ends soon
     mute      speaks, never answers
+    late      takes two seconds to open its sockets
     deaf      does not listen to `supervisor poweroff`, nor to the power button
 """
 
@@ -116,6 +117,8 @@ def main():
         sys.exit(1)  # the probe of KVM
     if "dies" in illness():
         sys.exit("qemu: no such luck")
+    if "late" in illness():
+        time.sleep(2)
     socket_paths = {m[1]: m[2] for word in WORDS if (m := re.match(r"socket,id=(\w+),path=([^,]+)", word))}
     for kind, path in socket_paths.items():
         if kind.startswith("ctl"):

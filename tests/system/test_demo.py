@@ -399,6 +399,7 @@ def test_a_machine_that_was_started_since_up_saw_it_off_has_not_gone_off(up):
 
 def test_down_while_up_waits_for_the_site(demo):
     demo.ill("web1", "mute")
+    demo.ill("web2", "late")
     waiting = demo.start_waiting()
     demo.run("down")
     _, errors = waiting.communicate(timeout=60)
