@@ -2,11 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "services/share-files/feature.h"
@@ -15,6 +17,7 @@
 #include "src/worker/worker.h"
 
 #define PATH_BYTES  (sizeof(FILLING) + NAME_BYTES + sizeof("/whole") + 8)
+#define HELD_BYTES  (sizeof("held@") + HOST_NAME_MAX)
 #define SMALL_FILES 32
 #define SMALL_BYTES (1u << 20)
 #define LOCK_MS	    2000
@@ -50,22 +53,54 @@ static int note_due(int root_fd, int filling_fd, const char *share_name)
 	return mkdirat(filling_fd, "seed", 0700) < 0 && errno != EEXIST ? -1 : 0;
 }
 
+static const char *held_name(char name[HELD_BYTES])
+{
+	struct utsname machine = {0};
+
+	uname(&machine);
+	snprintf(name, HELD_BYTES, "held@%s", machine.nodename);
+	return name;
+}
+
+/*
+ * The lock holds on this node only, and the other one removes the directory whenever it finds it
+ * empty. False: it has done so. On a full disk this node goes on without the entry, to make room.
+ */
+static bool hold(int filling_fd)
+{
+	char name[HELD_BYTES];
+	struct stat st;
+
+	if (symlinkat(".", filling_fd, held_name(name)) < 0 && errno == ENOENT)
+		return false;
+	return fstat(filling_fd, &st) == 0 && st.st_nlink > 0;
+}
+
 /* `how`: LOCK_NB, or 0 to wait. */
 static int lock_filling(int root_fd, const char *share_name, int how)
 {
-	struct stat st;
-
 	for (;;) {
 		int fd = open_filling(root_fd, share_name);
 		if (fd < 0)
 			return -1;
 		const bool locked = flock(fd, LOCK_EX | how) == 0;
 		/* Whoever had it may have removed it in between. */
-		if (locked && fstat(fd, &st) == 0 && st.st_nlink > 0)
+		if (locked && hold(fd))
 			return fd;
 		if (tree_close(fd, locked ? 0 : -1) < 0 && errno != EINTR)
 			return -1;
 	}
+}
+
+static int make_directory(int root_fd, int filling_fd, const struct cluster_share *share,
+			  const struct tree_owner *owner)
+{
+	if ((files_site(share)->seed && note_due(root_fd, filling_fd, share->name) < 0) ||
+	    (mkdirat(filling_fd, "new", 0700) < 0 && errno != EEXIST) ||
+	    fchownat(filling_fd, "new", owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    fchmodat(filling_fd, "new", SHARE_MODE, 0) < 0)
+		return -1;
+	return renameat(filling_fd, "new", root_fd, share->name);
 }
 
 int seed_make_share(int root_fd, const struct cluster_share *share, const struct tree_owner *owner)
@@ -74,13 +109,10 @@ int seed_make_share(int root_fd, const struct cluster_share *share, const struct
 	int filling_fd = lock_filling(root_fd, share->name, 0);
 	if (filling_fd < 0)
 		return -1;
-	int result = files_site(share)->seed ? note_due(root_fd, filling_fd, share->name) : 0;
-	if (result == 0 &&
-	    ((mkdirat(filling_fd, "new", 0700) < 0 && errno != EEXIST) ||
-	     fchownat(filling_fd, "new", owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
-	     fchmodat(filling_fd, "new", SHARE_MODE, 0) < 0 ||
-	     renameat(filling_fd, "new", root_fd, share->name) < 0))
-		result = -1;
+	/* Whoever had the lock may have made it. */
+	const int result = tree_has(root_fd, share->name)
+				   ? 0
+				   : make_directory(root_fd, filling_fd, share, owner);
 	int saved = errno;
 	seed_unlock(root_fd, filling_fd, share->name);
 	errno = saved;
@@ -201,8 +233,9 @@ int seed_lock_soon(int root_fd, const char *share_name)
 
 void seed_unlock(int root_fd, int filling_fd, const char *share_name)
 {
-	char path[PATH_BYTES];
+	char path[PATH_BYTES], name[HELD_BYTES];
 
+	unlinkat(filling_fd, held_name(name), 0);
 	/* It stays while something is in it: another node's, or what is still due. */
 	snprintf(path, sizeof(path), FILLING "/%s", share_name);
 	if (unlinkat(root_fd, path, AT_REMOVEDIR) < 0 && errno != ENOTEMPTY && errno != ENOENT)

@@ -7,6 +7,7 @@
  *	ROOT/.filling/SHARE/new     the share's directory, until it has its owner
  *	ROOT/.filling/SHARE/seed    the seed is due; as much of it as is copied
  *	ROOT/.filling/SHARE/whole   all of it, being moved into the share
+ *	ROOT/.filling/SHARE/held@NODE  that node has the lock, or died with it
  *
  * Whatever interrupts it, the next call goes on there. Only one node may fill a share with its
  * seed.

@@ -161,14 +161,8 @@ static bool end_seeds(struct keeper *keeper)
 	return status == 0;
 }
 
-static int serve_client(const struct keeper *keeper, int client)
+static int serve_request(const struct keeper *keeper, int client, uint32_t kind)
 {
-	const struct timeval patience = {.tv_sec = CLIENT_S};
-	uint32_t kind = 0;
-
-	setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	if (recv(client, &kind, sizeof(kind), MSG_PEEK | MSG_WAITALL) == 0)
-		return 0; /* it only woke us */
 	if (kind == SHARE_FILES_FILL)
 		return upload_serve(client, keeper->directory, keeper->group);
 	if (kind == SHARE_FILES_SWEEP)
@@ -177,6 +171,20 @@ static int serve_client(const struct keeper *keeper, int client)
 		return make_serve(client, keeper->directory, keeper->group);
 	log_warnx("a client has sent no request");
 	return 1;
+}
+
+static int serve_client(const struct keeper *keeper, int client)
+{
+	const struct timeval patience = {.tv_sec = CLIENT_S};
+	uint32_t kind = 0;
+
+	setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	if (recv(client, &kind, sizeof(kind), MSG_PEEK | MSG_WAITALL) == 0)
+		return 0; /* it only woke us */
+	const int result = serve_request(keeper, client, kind);
+	/* The request may have made a seed due, or held the lock of one that was. */
+	share_files_wake();
+	return result;
 }
 
 /* A place for one more; NULL: there is none. Those that have ended are collected here. */

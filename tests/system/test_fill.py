@@ -275,6 +275,21 @@ def test_who_is_killed_in_the_middle_leaves_nothing(site):
     assert os.listdir(site.share) == ["index.php"]
 
 
+def test_a_seed_that_an_upload_has_held_up_is_copied_afterwards(site):
+    whole = tar(("first", "1" * 5000), ("second", "2" * 50000))
+    client = subprocess.Popen(["nsenter", "-t", str(site.process.pid), "-m", BINARY, "fill", SHARE], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    client.stdin.write(whole[:30000])
+    client.stdin.flush()
+    filling = site.data / ".filling" / SHARE
+    wait_for("the first file", lambda: (filling / "unpacking@data1" / "first").exists())
+    (filling / "whole").mkdir()
+    (filling / "whole" / "seeded").write_text("of the seed")
+    client.communicate(whole[30000:])
+    assert client.returncode == 0
+    wait_for("the seed", (site.share / "seeded").exists)
+
+
 def test_a_move_that_was_interrupted_is_completed(site):
     site.stop()
     begun = site.data / ".filling" / SHARE / "replacing@data1"

@@ -126,6 +126,30 @@ static void test_a_share_is_there_before_its_seed(void **state)
 	assert_false(exists("data/a.example/fifo"));
 }
 
+/* The lock is each node's own, and the other node removes the directory when it unlocks. */
+static void test_the_other_node_cannot_remove_what_this_one_has_locked(void **state)
+{
+	(void)state;
+	const int filling = seed_lock(data, "held.example");
+
+	assert_true(filling >= 0);
+	assert_int_equal(rmdir("data/.filling/held.example"), -1);
+	assert_int_equal(errno, ENOTEMPTY);
+	seed_unlock(data, filling, "held.example");
+	assert_false(exists("data/.filling/held.example"));
+}
+
+static void test_a_share_is_made_and_seeded_once(void **state)
+{
+	struct cluster_share share = share_called("once.example", "seed");
+	(void)state;
+
+	assert_int_equal(seed_make_share(data, &share, &me), 0);
+	assert_int_equal(seed_fill(data, &share, me.gid), 0);
+	assert_int_equal(seed_make_share(data, &share, &me), 0);
+	assert_false(seed_is_due(data, share.name));
+}
+
 static void test_without_a_seed(void **state)
 {
 	struct cluster_share share = share_called("b.example", NULL);
@@ -425,6 +449,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_share_is_there_before_its_seed),
+		cmocka_unit_test(test_the_other_node_cannot_remove_what_this_one_has_locked),
+		cmocka_unit_test(test_a_share_is_made_and_seeded_once),
 		cmocka_unit_test(test_without_a_seed),
 		cmocka_unit_test(test_it_is_made_while_somebody_looks),
 		cmocka_unit_test(test_two_that_come_and_go),
