@@ -232,6 +232,18 @@ static void note_timeout_of_check(struct instance *instance)
 	note_result(instance, PROBE_BAD, text);
 }
 
+/* How long its main process could have run and others did: the second number of its schedstat, in
+ * nanoseconds. 0 where the kernel does not count that. */
+static uint64_t waited_for_a_processor_ms(const struct instance *instance)
+{
+	char path[32], text[96];
+
+	snprintf(path, sizeof(path), "/proc/%d/schedstat", (int)instance->pid);
+	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	const char *second = strchr(text, ' ');
+	return second ? strtoull(second, NULL, 10) / 1000000 : 0;
+}
+
 /* The event that follows at once from a check that could not be started; HEALTH_EVENTS: none, it
  * runs. */
 static enum health_event run_check(struct instance *instance)
@@ -241,6 +253,7 @@ static enum health_event run_check(struct instance *instance)
 
 	probe->is_check = true;
 	probe->timed_out = false;
+	probe->waited_ms = waited_for_a_processor_ms(instance);
 	if (start_child(instance, &instance->def->check, &what) == 0) {
 		probe->lost = false;
 		return HEALTH_EVENTS;
@@ -378,18 +391,6 @@ static bool waits_for_a_disk(const struct instance *instance)
 	return state && strncmp(state, ") D", 3) == 0;
 }
 
-/* How long its main process could have run and others did: the second number of its schedstat, in
- * nanoseconds. 0 where the kernel does not count that. */
-static uint64_t waited_for_a_processor_ms(const struct instance *instance)
-{
-	char path[32], text[96];
-
-	snprintf(path, sizeof(path), "/proc/%d/schedstat", (int)instance->pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	const char *second = strchr(text, ' ');
-	return second ? strtoull(second, NULL, 10) / 1000000 : 0;
-}
-
 void probe_excuse_start(const struct instance *instance, struct life *life)
 {
 	if (life->state == LIFE_STARTING)
@@ -403,6 +404,19 @@ bool probe_is_stuck(const struct instance *instance)
 	return health_is_stuck(&instance->probe.health, &instance->probe.policy);
 }
 
+/* A check has run out of time. A restart gives a service neither its disk nor a processor. */
+static void excuse_check(struct instance *instance, uint64_t now_ms)
+{
+	struct probe *probe = &instance->probe;
+	const uint64_t waited_ms = waited_for_a_processor_ms(instance);
+
+	if (waits_for_a_disk(instance))
+		health_postpone(&probe->health, &probe->policy, now_ms);
+	else if (waited_ms > probe->waited_ms)
+		health_extend(&probe->health, waited_ms - probe->waited_ms);
+	probe->waited_ms = waited_ms;
+}
+
 void probe_timers(struct instance *instance, uint64_t now_ms)
 {
 	struct probe *probe = &instance->probe;
@@ -414,9 +428,8 @@ void probe_timers(struct instance *instance, uint64_t now_ms)
 	/* A ping that came in time may still wait behind other events. */
 	if (probe->health.ping_ms && probe->health.ping_ms <= now_ms)
 		notify_drain(instance->supervisor);
-	if (probe->health.check_ms && probe->health.check_ms <= now_ms &&
-	    waits_for_a_disk(instance))
-		health_postpone(&probe->health, &probe->policy, now_ms);
+	if (probe->health.state == HEALTH_CHECKING && probe->health.check_ms <= now_ms)
+		excuse_check(instance, now_ms);
 	if (probe->health.deadline_ms && probe->health.deadline_ms <= now_ms)
 		health_event(instance, HEALTH_TIMER);
 }

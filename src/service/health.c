@@ -193,6 +193,14 @@ bool health_is_stuck(const struct health *health, const struct health_policy *po
 	return health->postponed > 0 && health->postponed >= policy->retries;
 }
 
+void health_extend(struct health *health, uint64_t ms)
+{
+	if (health->state != HEALTH_CHECKING)
+		return;
+	health->check_ms += ms;
+	health->deadline_ms = earlier(health->check_ms, health->ping_ms);
+}
+
 bool health_has_check(const struct health *health)
 {
 	switch (health->state) {

@@ -94,6 +94,10 @@ void health_postpone(struct health *health, const struct health_policy *policy, 
 /* … as often as it takes failures to make it unhealthy: it answers nobody. */
 bool health_is_stuck(const struct health *health, const struct health_policy *policy);
 
+/* A check that runs gets that much more time, in which the service could not run. It does not count
+ * towards being stuck: a busy service answers others. */
+void health_extend(struct health *health, uint64_t ms);
+
 /* A process of a check is there, or is to be there as soon as the actions are carried out. */
 bool health_has_check(const struct health *health);
 

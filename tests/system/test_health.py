@@ -124,6 +124,38 @@ def test_a_service_that_answers_no_more_is_started_again(where, mood, text):
         assert f"web: unhealthy: {text.format(port=port)}; again in " in s.messages()
 
 
+# Each answer takes so many seconds of processor time.
+WORKING = """
+import http.server, sys, time
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        end = time.process_time() + float(open(sys.argv[2]).read())
+        while time.process_time() < end:
+            pass
+        self.send_response(200); self.end_headers()
+    def log_message(self, *_): pass
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+"""
+
+
+@pytest.mark.timed("it loads a processor")
+def test_a_check_does_not_blame_a_service_for_waiting_for_the_processor():
+    """A restart would cut off the clients of a busy server. One that spins is restarted all the same."""
+    port, pinned = free_port(), f"cpu-affinity = {min(os.sched_getaffinity(0))}\n"
+    hogs = {f"hog{number}": f'kind = daemon\nstart = /bin/sh -c "while :; do :; done"\nafter = web\n{pinned}' for number in range(5)}
+    services = {"web": web(port, f"http 127.0.0.1:{port} /", pinned, 1, "1s")} | hogs
+    s = supervised(services, " ".join(["log", *services]))
+    put(s, "run/web.py", WORKING)
+    put(s, "run/mood", "0.4")
+    with s:
+        for name in hogs:
+            s.wait_state(name, "ready")
+        time.sleep(6)
+        assert "check failed" not in s.messages() and s.status("web")["health"] == "well"
+        put(s, "run/mood", "1000")
+        wait_for("the restart", lambda: "web: unhealthy: no answer in 1 s" in s.messages())
+
+
 def test_one_failure_is_shown_and_forgiven():
     s, port = with_web("http 127.0.0.1:{port} /", retries=100)
     with s:
