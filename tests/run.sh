@@ -19,7 +19,7 @@
 #   fuzz       tests/fuzz: libFuzzer, FUZZ_SECONDS (2) for each target
 #   machines   tests/vm: images, and tests on a single VM
 #   cluster    tests/vm: the tests that share six VMs; a failure gives the next test a new cluster
-#   scenarios  tests/vm: tests with six VMs of their own and the shipped timers
+#   scenarios  tests/vm: tests with six VMs of their own, most with the shipped timers
 #
 # `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
 # These run only when they are named:

@@ -229,7 +229,7 @@ def test_the_tree_of_an_earlier_run_is_none_where_it_cannot_be_written():
     """The story: the directory was there, so that making it did not fail, and each start failed in it instead."""
     with open("/proc/self/cgroup", encoding="ascii") as file:
         ours = [line.strip()[3:] for line in file if line.startswith("0::")]
-    mounts = [mount for mount in ("/sys/fs/cgroup", "/sys/fs/cgroup/unified") if os.path.exists(f"{mount}/cgroup.procs")]
+    mounts = [mount for mount in ("/sys/fs/cgroup", "/sys/fs/cgroup/unified") if os.path.exists(f"{mount}/cgroup.controllers")]
     if not ours or not mounts:
         pytest.skip("no cgroup2 here")
     # A cgroup of its own: other tests have supervisors in ours.

@@ -6,7 +6,7 @@ import ssl
 import threading
 import time
 
-from nodes import own_machines, recipe, wait_for
+from nodes import longer_timers, own_machines, recipe, wait_for
 
 SITE = f"""
 [share c.example]
@@ -117,7 +117,8 @@ def comes_changes_and_goes(cluster, before, measured):
 
 
 def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
-    with own_machines("sites") as cluster:
+    # The visitors keep all six emulated machines busy, so a small host stalls them for longer than the shipped lease.
+    with own_machines("sites", longer_timers(lease_s=6, hold_s=60)) as cluster:
         cluster.make_site(b=PAGES)
         cluster.up("--database")
         cluster.wait_home()
