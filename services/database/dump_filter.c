@@ -116,7 +116,10 @@ static void note_comment(struct dump_filter *filter, const char *text, size_t le
 		suggest_old(filter, database);
 }
 
-/* A dump without comments is recognized by SQL_NOTES: it saves that first and restores it last. */
+/*
+ * A dump without comments is recognized by SQL_NOTES, or since MariaDB 11 by NOTE_VERBOSITY: it saves
+ * that first and restores it last.
+ */
 static void note_frame(struct dump_filter *filter, struct sql_reader *sql)
 {
 	bool versioned = false;
@@ -131,11 +134,13 @@ static void note_frame(struct dump_filter *filter, struct sql_reader *sql)
 		filter->missing = sql_is(sql, sql->first, "start") ? "COMMIT" : NULL;
 	if (!versioned || !sql_is(sql, sql->first, "set"))
 		return;
-	const struct sql_token notes = find(sql, sql->first, "old_sql_notes");
+	const struct sql_token notes = find(sql, sql->first, "old_sql_notes old_note_verbosity");
 	if (notes.kind != SQL_END && !sql_is(sql, sql_next(sql, notes), "="))
 		filter->missing = NULL;
 	else if (notes.kind != SQL_END && !filter->missing)
-		filter->missing = "SET SQL_NOTES=@OLD_SQL_NOTES";
+		filter->missing = sql_is(sql, notes, "old_sql_notes")
+					  ? "SET SQL_NOTES=@OLD_SQL_NOTES"
+					  : "SET NOTE_VERBOSITY=@OLD_NOTE_VERBOSITY";
 }
 
 /* False: the statement is about a second database. */
