@@ -183,6 +183,8 @@ static char **make_environment(const struct child *child)
 	return environment;
 }
 
+#define NO_REPLACE 1 /* RENAME_NOREPLACE of renameat2(2) */
+
 /* Whether it is there and the user's: 1, 0 (or only empty, perhaps), -1 with errno. */
 static int has_runtime_directory(int parent, const char *name, uid_t uid)
 {
@@ -194,6 +196,16 @@ static int has_runtime_directory(int parent, const char *name, uid_t uid)
 	int result = fstat(fd, &st) < 0 ? -1 : st.st_uid == uid;
 	close(fd);
 	return result;
+}
+
+/* One that a service of the same user has made meanwhile stays: its sandbox knows that very one. */
+static int put_in_place(int parent, const char *beside, const char *name, uid_t uid)
+{
+	if (syscall(SYS_renameat2, parent, beside, parent, name, NO_REPLACE) == 0)
+		return 0;
+	return has_runtime_directory(parent, name, uid) == 1
+		       ? -1
+		       : renameat(parent, beside, parent, name);
 }
 
 /* Another user's is not given away. Made beside its place and renamed, which replaces an empty one
@@ -215,7 +227,7 @@ static int make_runtime_directory(int parent, const char *name, const struct ser
 		return -1;
 	if ((!service->has_user ||
 	     fchownat(parent, beside, service->uid, service->gid, AT_SYMLINK_NOFOLLOW) == 0) &&
-	    renameat(parent, beside, parent, name) == 0)
+	    put_in_place(parent, beside, name, uid) == 0)
 		return 0;
 	int error = errno == ENOTEMPTY ? EEXIST : errno;
 	unlinkat(parent, beside, AT_REMOVEDIR);
