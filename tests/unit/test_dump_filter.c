@@ -132,8 +132,7 @@ static void what_is_incomplete_or_no_sql_is_refused(void **state)
 		"DO 1; /* a",
 		"-- MariaDB dump 10.19\nDO 1;\n",
 		"/*!40111 SET @OLD_SQL_NOTES=@@SQL_NOTES, SQL_NOTES=0 */;\nDO 1;\n",
-		"/*M!100616 SET @OLD_NOTE_VERBOSITY=@@NOTE_VERBOSITY, NOTE_VERBOSITY=0 */;\nDO "
-		"1;\n",
+		"/*M!100616 SET @OLD_NOTE_VERBOSITY=@@NOTE_VERBOSITY */;\nDO 1;\n",
 		"-- phpMyAdmin SQL Dump\nSTART TRANSACTION;\nDO 1;\n",
 		"DO 1; \\! true\n",
 		"DO 1; SYSTEM true;\n",
