@@ -63,7 +63,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   --app APP             an application instead of the demo's pages: dokuwiki or wordpress, from Debian's packages, or a folder of your own
   --site DIR            a directory of shares, one directory a host name (image/demo/site)
   --images DIR          boot DIR/{{data,php,web}} instead of baking them
-  --deadline SECONDS    for `up` (300, with an application 1200)
+  --deadline SECONDS    for `up` and `apply` (300, with an application 1200)
   --database            each site has a database: MariaDB on the data nodes. Also where an application asks for one
   --cold-spare          `up` leaves web2 switched off. The host is a member of the cluster then, and switches web2 on when no
                         other web node is alive and ready; `ctl host ARG…` asks it. --no-cold-spare: a later `up` without

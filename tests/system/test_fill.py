@@ -258,15 +258,20 @@ def test_half_an_archive_changes_nothing(site):
     assert os.listdir(site.share) == ["index.php"] and site.nothing_left()
 
 
-def test_who_is_killed_in_the_middle_leaves_nothing(site):
-    """The service dies as well, and the next one clears up."""
+def half_sent(site):
+    """A `fill` that holds the lock and waits for more. Returns it, its archive, and the part that is not sent."""
     whole = tar(("first", "1" * 5000), ("second", "2" * 50000))
     client = subprocess.Popen(["nsenter", "-t", str(site.process.pid), "-m", BINARY, "fill", SHARE], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     client.stdin.write(whole[:30000])
     client.stdin.flush()
-    unpacking = site.data / ".filling" / SHARE / "unpacking@data1"
-    wait_for("the first file", lambda: (unpacking / "first").exists())
+    wait_for("the first file", (site.data / ".filling" / SHARE / "unpacking@data1" / "first").exists)
+    return client, whole, whole[30000:]
+
+
+def test_who_is_killed_in_the_middle_leaves_nothing(site):
+    """The service dies as well, and the next one clears up."""
+    client, whole, _ = half_sent(site)
     assert site.fill(SHARE, archive=whole) == (1, "supervisor: its seed or other files are being copied into it: try again\n")
     site.stop()
     assert b"has ended" in client.communicate()[0] and client.returncode == 1
@@ -276,16 +281,11 @@ def test_who_is_killed_in_the_middle_leaves_nothing(site):
 
 
 def test_a_seed_that_an_upload_has_held_up_is_copied_afterwards(site):
-    whole = tar(("first", "1" * 5000), ("second", "2" * 50000))
-    client = subprocess.Popen(["nsenter", "-t", str(site.process.pid), "-m", BINARY, "fill", SHARE], stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    client.stdin.write(whole[:30000])
-    client.stdin.flush()
+    client, _, rest = half_sent(site)
     filling = site.data / ".filling" / SHARE
-    wait_for("the first file", lambda: (filling / "unpacking@data1" / "first").exists())
     (filling / "whole").mkdir()
     (filling / "whole" / "seeded").write_text("of the seed")
-    client.communicate(whole[30000:])
+    client.communicate(rest)
     assert client.returncode == 0
     wait_for("the seed", (site.share / "seeded").exists)
 
