@@ -6,7 +6,8 @@ import shutil
 import tempfile
 
 from . import BakeError
-from .debs import run
+from .debs import Debs, run
+from .tools import Tools
 
 # It asks first where the server's files are, and writes down there that it has been through them.
 CLIENT = """#!/bin/sh
@@ -15,14 +16,19 @@ printf 'datadir\\t%s/\\n' "${0%/*}"
 """
 
 
-def upgrade_statements(program: str) -> bytes:
+def upgrade_statements(cache: str, debs: Debs) -> bytes:
+    root = Tools(cache, debs).root
+    program, libraries = f"{root}/usr/bin/mariadb-upgrade", f"{root}/usr/lib/x86_64-linux-gnu"
+    if not pathlib.Path(program).exists():
+        raise BakeError("none of the role's packages has /usr/bin/mariadb-upgrade")
     with tempfile.TemporaryDirectory() as place:
         copy = shutil.copy(program, place)
         for name in ("mariadb", "mariadb-check"):
             client = pathlib.Path(place, name)
             client.write_text(CLIENT, encoding="ascii")
             client.chmod(0o755)
-        run([copy, "--no-defaults", "--force", "--upgrade-system-tables", "--skip-version-check"])
+        run([f"{libraries}/ld-linux-x86-64.so.2", "--library-path", libraries,
+             copy, "--no-defaults", "--force", "--upgrade-system-tables", "--skip-version-check"])
         told = [path.read_bytes() for path in pathlib.Path(place).glob("mariadb.*")]
     longest = max(told, key=len, default=b"")
     if b"ALTER TABLE" not in longest:

@@ -16,7 +16,7 @@ int client_open(struct client *client, const char *socket)
 {
 	char place[256];
 	const char *const argument[] = {
-		CLIENT,	   "--no-defaults",	  place,	  "--user=root",
+		CLIENT,	   CLIENT_OPTIONS,	  place,	  "--user=root",
 		"--batch", "--skip-column-names", "--unbuffered", NULL};
 	int in[2] = {-1, -1}, out[2] = {-1, -1};
 

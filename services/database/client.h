@@ -14,6 +14,8 @@
 #define CLIENT	      "/usr/bin/mariadb"
 #define CLIENT_DUMP   "/usr/bin/mariadb-dump"
 #define CLIENT_GZIP   "/bin/gzip"
+/* The first arguments of each client. By default it refuses a server without TLS. */
+#define CLIENT_OPTIONS "--no-defaults", "--skip-ssl"
 
 struct client {
 	pid_t pid;

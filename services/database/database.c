@@ -49,6 +49,17 @@
 #define OTHERS_MIB   256
 #define POOL_MIN_MIB 16
 
+/* Newer servers have other defaults. These precede the settings, which may be a user's old copy. */
+static const char stable_defaults[] =
+	"[mariadbd]\n"
+	/* A join of a site's old and new tables would fail with "Illegal mix of collations". */
+	"loose-character-set-collations = ''\n"
+	/* Concurrent transactions would fail with "Record has changed since last read". */
+	"loose-innodb-snapshot-isolation = OFF\n"
+	/* Each start would generate an RSA key, and open three more files. */
+	"skip-ssl\n"
+	"innodb-undo-tablespaces = 0\n";
+
 /* So that a takeover does not have to wait until it is unpacked or read. */
 static void warm_up(void)
 {
@@ -168,7 +179,7 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 	worker_status("waiting until no other server can write to %s", directory);
 	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, option) == 0) {
 		worker_status("starting");
-		if (dprintf(to, "!include %s\n", settings) > 0)
+		if (dprintf(to, "%s!include %s\n", stable_defaults, settings) > 0)
 			_exit(0);
 		log_warn("tell " SERVER " its settings");
 	}

@@ -70,7 +70,7 @@ static pid_t start_dump(const char *database, const char *socket, struct broken_
 {
 	char place[OPTION_BYTES];
 	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP,
-								"--no-defaults",
+								CLIENT_OPTIONS,
 								place,
 								"--user=root",
 								"--single-transaction",

@@ -62,6 +62,8 @@ static FILE *begin_server(const char *server, const char *settings, const char *
 					"--innodb-flush-log-at-trx-commit=0",
 					"--innodb-doublewrite=0",
 					"--innodb-fast-shutdown=1",
+					"--innodb-undo-tablespaces=0",
+					"--skip-ssl",
 					NULL};
 	int in[2];
 

@@ -189,7 +189,7 @@ static pid_t start_client(const struct load_request *request, int in, int messag
 	 * is for its pages. */
 	const char *const argument[] = {
 		CLIENT,
-		"--no-defaults",
+		CLIENT_OPTIONS,
 		"--sandbox",
 		"--local-infile=0",
 		"--skip-reconnect",

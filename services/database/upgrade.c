@@ -155,7 +155,7 @@ static bool is_error(const char *line)
 
 static bool change_own_tables(const char *place)
 {
-	const char *const client[] = {CLIENT,	     "--no-defaults",	 place,
+	const char *const client[] = {CLIENT,	     CLIENT_OPTIONS,	 place,
 				      "--user=root", "--batch",		 "--force",
 				      "--silent",    "--database=mysql", NULL};
 	char line[1024];
@@ -189,8 +189,8 @@ static bool change_own_tables(const char *place)
 static bool check_tables(const char *place, const char *which, const char *databases)
 {
 	const char *const check[] = {
-		CHECK,		 "--no-defaults", place, "--user=root", "--check-upgrade",
-		"--auto-repair", "--silent",	  which, databases,	NULL};
+		CHECK,		 CLIENT_OPTIONS, place, "--user=root", "--check-upgrade",
+		"--auto-repair", "--silent",	 which, databases,     NULL};
 
 	return client_ended_well(client_run(0, 1, check));
 }
