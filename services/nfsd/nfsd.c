@@ -39,6 +39,7 @@
 #include "services/share-files/sweep.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/small_file.h"
 #include "src/kernel/kernel_file.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
@@ -88,11 +89,24 @@ static int flush_caches(void)
 	return result;
 }
 
-/* Ends the threads, if any: their TCP connections are closed, the clients' state is forgotten but
- * on disk. */
+/* Whether this namespace has a server, even one without threads yet. True if that is not known. */
+static bool server_exists(void)
+{
+	char listeners[64];
+
+	return small_file_read(AT_FDCWD, CONTROL "/portlist", listeners, sizeof(listeners)) != 0;
+}
+
+/*
+ * Ends the threads, if any: their TCP connections are closed, the clients' state is forgotten but
+ * on disk.
+ *
+ * Where there is no server, Linux 6.12 starts one in order to stop it (fs/nfsd/nfssvc.c,
+ * nfsd_svc()). On a standby that would begin a grace period in the records of the serving node.
+ */
 static int stop_threads(void)
 {
-	int result = write_control("threads", "0\n");
+	int result = server_exists() ? write_control("threads", "0\n") : 0;
 
 	return flush_caches() < 0 ? -1 : result;
 }
