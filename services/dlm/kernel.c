@@ -118,6 +118,24 @@ int kernel_prepare(const char *cluster_name)
 	return kernel_file_writef("1", CLUSTER "/recover_timer");
 }
 
+static void remove_if_remote(const char *path, const char *name, void *argument)
+{
+	char local[PATH_MAX], text[4];
+
+	snprintf(local, sizeof(local), "%s/%s/local", path, name);
+	small_file_read(AT_FDCWD, local, text, sizeof(text));
+	if (text[0] != '1')
+		remove_entry(path, name, argument);
+}
+
+/* This node goes last. The kernel may still be closing the connection to the peer, and Linux 6.12
+ * crashes if it then has no local node (fs/dlm/config.c, dlm_our_nodeid()). */
+static void remove_nodes(void)
+{
+	for_each_entry(CLUSTER "/comms", remove_if_remote, NULL);
+	for_each_entry(CLUSTER "/comms", remove_entry, NULL);
+}
+
 int kernel_open(bool resume)
 {
 	int monitor = open(MONITOR, O_RDWR | O_CLOEXEC);
@@ -126,13 +144,13 @@ int kernel_open(bool resume)
 		return -1;
 	}
 	if (!resume)
-		for_each_entry(CLUSTER "/comms", remove_entry, NULL);
+		remove_nodes();
 	return monitor;
 }
 
 void kernel_close(int monitor_fd)
 {
-	for_each_entry(CLUSTER "/comms", remove_entry, NULL);
+	remove_nodes();
 	close(monitor_fd);
 }
 
