@@ -1,7 +1,7 @@
 /*
  * Whether the kernel's NFS client waits for nothing.
  *
- * Linux' NFS client (6.1, fs/nfs/nfs4proc.c, nfs41_sequence_process()) stops all requests when the
+ * Linux' NFS client (6.12, fs/nfs/nfs4proc.c, nfs41_sequence_process()) stops all requests when the
  * server tells it that the session is over, as it does after each restart, and starts a thread that
  * makes another session. If the process whose request was answered so is being killed just then,
  * the thread does not come ("nfs4_schedule_state_manager: kthread_run: -4"), and all of the mount's
