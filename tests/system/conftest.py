@@ -8,6 +8,7 @@ import zlib
 
 import pytest
 
+import unpacked
 from supervised import SANITIZED
 
 SHARES_A_FIXTURE = 'scope="module"|from test_web_server import .*site'
@@ -17,6 +18,12 @@ SHARES_A_FIXTURE = 'scope="module"|from test_web_server import .*site'
 def namespace(request):
     """Whether the supervisor is process 1 of a PID namespace, or an ordinary process. The sanitized program is slow: it is one of them."""
     return request.param
+
+
+@pytest.fixture(scope="module")
+def image_programs():
+    with unpacked.mounted():
+        yield
 
 
 def pytest_configure(config):

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 import socket
 import struct
 import subprocess
@@ -13,9 +12,7 @@ import time
 import pytest
 
 from supervised import BINARY, DEADLINE_S, SANITIZED, Supervised, free_port, wait_for, wakeups
-from unpacked import Programs
-
-PHP = shutil.which("php-cgi8.2")
+from unpacked import LIGHTTPD, PHP, needs_programs
 
 
 def check(*words, timeout=DEADLINE_S):
@@ -207,7 +204,7 @@ def test_until_ready_does_not_spin():
     assert slept <= 13 * seconds, slept  # after 20, 40, 80, 160, 320 ms, then twice a second
 
 
-@pytest.mark.skipif(not PHP, reason="php-cgi8.2 is not installed")
+@needs_programs
 def test_real_php_cgi():
     with directory() as home:
         address, path = f"127.0.0.1:{free_port()}", os.path.join(home, "php")
@@ -223,17 +220,15 @@ def test_real_php_cgi():
             assert check(kind, place)[0] == 1
 
 
+@needs_programs
 def test_real_lighttpd():
     with directory() as home:
-        programs = Programs(os.path.join(home, "programs"), "image-web", only=("lighttpd",))
         port = free_port()
         with open(os.path.join(home, "conf"), "w", encoding="ascii") as file:
             file.write(f'server.document-root = "{home}"\nserver.port = {port}\nserver.bind = "127.0.0.1"\n')
         with open(os.path.join(home, "page"), "w", encoding="ascii") as file:
             file.write("x" * 100000)
-        web = subprocess.Popen([programs.find("/usr/sbin/lighttpd"), "-D", "-f", os.path.join(home, "conf"),
-                                "-m", os.path.dirname(programs.find("/usr/lib/lighttpd/mod_dirlisting.so"))],
-                               env={"LD_LIBRARY_PATH": str(programs.libraries)}, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+        web = subprocess.Popen([LIGHTTPD, "-D", "-f", os.path.join(home, "conf")], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                stderr=subprocess.DEVNULL)
         try:
             assert check("--until-ready", "tcp", f"127.0.0.1:{port}")[0] == 0

@@ -1,16 +1,16 @@
 """Scheduled tasks of a site: run by real PHP in the shipped cage, by one node at a time, and begun once."""
 
 import json
-import os
 import subprocess
 import time
 
 import pytest
 from supervised import BINARY, SANITIZED, wait_for
 from test_https import of
-from test_sandbox import NOTHING, PHP, Site, pytestmark  # noqa: F401
+from test_sandbox import NOTHING, Site, pytestmark  # noqa: F401
+from unpacked import PHP_VERSION
 
-CLI = "/usr/bin/php8.2"
+CLI = f"/usr/bin/php{PHP_VERSION}"
 TASK = """<?php
 $line = json_encode(['args' => array_slice($argv, 1), 'user' => posix_geteuid(), 'in' => getcwd(), 'sapi' => PHP_SAPI,
     'site' => $_SERVER['HTTP_HOST'], 'memory' => ini_get('memory_limit'),
@@ -19,13 +19,11 @@ file_put_contents('done', $line . "\\n", FILE_APPEND);
 echo "done with $argv[1]\\n";
 exit((int) $argv[2]);
 """
-TASKS = """cron = * * * * * php task.php often 0
-cron = @hourly /usr/bin/php8.2 task.php 'once an hour' 3
+TASKS = f"""cron = * * * * * php task.php often 0
+cron = @hourly {CLI} task.php 'once an hour' 3
 cron = * * * * * /bin/sh -c 'id -u > by-shell'
 """
 SHARE = "srv/b.example"
-
-needs_php = pytest.mark.skipif(not (os.path.exists(PHP) and os.path.exists(CLI)), reason="php8.2-cgi or php8.2-cli is not installed")
 
 
 class Tasks(Site):
@@ -55,7 +53,6 @@ class Tasks(Site):
         return self.ctl("log", "cron@b.example").stdout
 
 
-@needs_php
 @pytest.mark.skipif(SANITIZED, reason="about the cage; once is enough")
 def test_what_was_due_is_run_once_by_one_node():
     with Tasks() as s:
@@ -98,7 +95,6 @@ echo 'HOME=', getenv('HOME'), ', child: ', stream_get_contents($pipes[1]), ".\\n
 """
 
 
-@needs_php
 @pytest.mark.skipif(SANITIZED, reason="about the cage; once is enough")
 def test_a_task_has_a_home_and_a_php_with_the_sites_settings_but_cannot_speak_for_its_service():
     """composer and wp-cli need HOME, and start PHP again. A task could also raise alarms, and make the node unready."""

@@ -12,8 +12,8 @@ import subprocess
 import pytest
 
 from supervised import TOP, wait_for
-from test_sandbox import PHP, Site, cage_of, needs_web, pytestmark, site, without  # noqa: F401
-from unpacked import LIGHTTPD, has_web_server
+from test_sandbox import Site, cage_of, pytestmark, site, without  # noqa: F401
+from unpacked import LIGHTTPD, PHP
 
 SECURITY = os.path.join(TOP, "tests/system/ESCAPES.md")
 BEGIN, END = "<!-- attempts: begin -->\n", "<!-- attempts: end -->\n"
@@ -115,8 +115,6 @@ def results_without_a_cage(program):
 
 @pytest.fixture(scope="module", name="results")
 def results_of_all(program):
-    if not (os.path.exists(PHP) and has_web_server()):
-        pytest.skip("php-cgi8.2 is not installed, or there can be no lighttpd")
     return {cage: run_attempts(program, cage) for cage in CAGES}
 
 
@@ -195,7 +193,6 @@ def ask_page(php):
         return {name: got not in (None, False, "") for name, got in answer["attempts"].items()}
 
 
-@needs_web
 def test_the_page_of_the_machines_tests_gets_nothing_here_either():
     """Nothing in its cage, and everything without."""
     tried = ask_page(lambda text: text.replace("hidden = ", f"hidden = {CONFIG} "))

@@ -10,6 +10,9 @@ import time
 import pytest
 
 from supervised import BINARY, wait_for
+from unpacked import needs_programs
+
+pytestmark = needs_programs  # tar, gzip and xz
 
 SHARE, USER, GROUP = "a.example", 1001, 33
 CLUSTER = """cluster = c

@@ -19,12 +19,9 @@ sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from network import Inside  # noqa: E402
 from outside import whole_log  # noqa: E402
 from supervised import BINARY, SANITIZED, TOP, children_of_all, wait_for  # noqa: E402
-from test_sandbox import NOTHING, PHP, Site, pytestmark, shipped  # noqa: E402, F401
-from unpacked import has_web_server  # noqa: E402
+from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 
-needs_tls = pytest.mark.skipif(
-    SANITIZED or not (os.path.exists(PHP) and shutil.which("openssl") and has_web_server()),
-    reason="openssl or php-cgi8.2 is not installed, there can be no lighttpd, or this is the second time")
+needs_tls = pytest.mark.skipif(SANITIZED, reason="about other programs; once is enough")
 
 
 def of(folder, name):
@@ -260,7 +257,7 @@ def trusted_authority(s, directory):
     return files, f"acme = https://localhost:14000/dir\nacme-contact = me@a.example\nacme-root = {root}"
 
 
-needs_authority = pytest.mark.skipif(not all(map(shutil.which, ("pebble", "uacme"))), reason="pebble or uacme is not installed")
+needs_authority = pytest.mark.skipif(not shutil.which("pebble"), reason="pebble is not installed")
 
 
 @needs_tls

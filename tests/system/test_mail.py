@@ -16,7 +16,7 @@ sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from outside import has_secret_key, intruder_got, put_intruder, whole_log  # noqa: E402
 from supervised import SANITIZED, TOP, wait_for  # noqa: E402
 from test_https import change_cluster, of, own_pair  # noqa: E402
-from test_sandbox import NOTHING, Site, needs_web, pytestmark, shipped  # noqa: E402, F401
+from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 
 PAGE = """<?php
 $headers = ['Cc' => '"Last, First" <first@x.example>', 'Bcc' => 'hidden@x.example', 'Reply-To' => 'Anna <anna@x.example>'];
@@ -27,8 +27,8 @@ echo json_encode([mail("Bert <bert@x.example>, nobody@x.example", "Order\\nBcc: 
 TWO = "<?php echo json_encode([mail('one@x.example', 'a', 'a'), mail('two@x.example', 'b', 'b')]);"
 
 needs_relay = pytest.mark.skipif(
-    SANITIZED or not importlib.util.find_spec("aiosmtpd") or not shutil.which("curl") or not shutil.which("openssl"),
-    reason="python3-aiosmtpd, curl or openssl is not installed, or this is the second time")
+    SANITIZED or not importlib.util.find_spec("aiosmtpd"),
+    reason="python3-aiosmtpd is not installed, or this is the second time")
 
 
 def serve(s, address):
@@ -51,7 +51,6 @@ def relay(s, *arguments):
             process.kill()
 
 
-@needs_web
 @needs_relay
 def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
     chain, key = own_pair(tmp_path, "localhost")

@@ -10,8 +10,9 @@ import subprocess
 import pytest
 
 from supervised import SANITIZED, TOP
+from unpacked import PHP_VERSION, PHP_VERSIONS, needs_programs
 
-pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
+pytestmark = [pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough"), needs_programs]
 
 # Makes each call, and prints what the page sees of it, and the files that it has left.
 RUNNER = r"""<?php
@@ -118,12 +119,14 @@ UNBREAKABLE = r"""mail('a@x.example', str_repeat('ä', 1500), "--b\n\n" . str_re
     'Content-Type: multipart/mixed; boundary=b')"""
 
 
-def run(directory, calls, *options, prefix=()):
+def run(directory, calls, *options, prefix=(), version=PHP_VERSION):
     queue = directory / "queue"
     queue.mkdir(exist_ok=True)
-    done = subprocess.run([*prefix, "php8.2", "-derror_reporting=-1", "-dpcre.jit=0", *options, directory / "runner.php", directory / "mail.php"],
+    done = subprocess.run([*prefix, f"/usr/bin/php{version}", "-derror_reporting=-1", "-dpcre.jit=0", *options,
+                           directory / "runner.php", directory / "mail.php"],
                           input=json.dumps(calls), capture_output=True, text=True, check=False,
-                          env={**os.environ, "MAIL_QUEUE": str(queue), "MAIL_FROM": "www@a.example"})
+                          env={**os.environ, "MAIL_QUEUE": str(queue), "MAIL_FROM": "www@a.example",
+                               "PHP_INI_SCAN_DIR": f"/etc/php/{version}/cgi/conf.d"})
     assert done.returncode == 0, done.stdout + done.stderr
     return {call: {**seen, "files": [bytes.fromhex(file) for file in seen["files"]]} for call, seen in json.loads(done.stdout).items()}
 
@@ -133,12 +136,12 @@ def write_programs(directory):
     (directory / "mail.php").write_text(pathlib.Path(TOP, "services/php-cgi/mail.php.in").read_text("utf-8").replace("%%", "%"), "utf-8")
 
 
-@pytest.fixture(scope="module", name="results")
-def make_calls(tmp_path_factory):
+@pytest.fixture(scope="module", name="results", params=PHP_VERSIONS)
+def make_calls(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("mail")
     write_programs(directory)
-    return (run(directory, CALLS, f'-dsendmail_path="cat >{directory}/queue/message #"'),
-            run(directory, [*CALLS, *RECIPIENTS, UNBREAKABLE], "-ddisable_functions=mail"))
+    return (run(directory, CALLS, f'-dsendmail_path="cat >{directory}/queue/message #"', version=request.param),
+            run(directory, [*CALLS, *RECIPIENTS, UNBREAKABLE], "-ddisable_functions=mail", version=request.param))
 
 
 def parse(text):

@@ -15,28 +15,22 @@ import sys
 import pytest
 
 from supervised import BINARY, SANITIZED, TOP, Supervised, shipped_service, wait_for
-from unpacked import has_web_server, web_server
+from unpacked import PHP_VERSION, PHP_VERSIONS, needs_programs
 
-PHP = "/usr/bin/php-cgi8.2"
+pytestmark = [
+    pytest.mark.skipif(os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "true"], check=False,
+                                                           capture_output=True).returncode != 0,
+                       reason="needs root that may make namespaces"),
+    needs_programs,
+]
+needs_web = needs_programs
+each_php = pytest.mark.parametrize("version", PHP_VERSIONS)
 
-pytestmark = pytest.mark.skipif(
-    os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "true"], check=False,
-                                        capture_output=True).returncode != 0,
-    reason="needs root that may make namespaces")
-needs_web = pytest.mark.skipif(not (os.path.exists(PHP) and has_web_server()),
-                               reason="php-cgi8.2 is not installed, or there can be no lighttpd")
-
-# Run inside the new namespaces, before the supervisor: loopback up, a web server, directories of the images, then the program.
+# Run inside the new namespaces, before the supervisor: loopback up, directories of the images, then the program.
 ENTER = """
 import fcntl, os, shutil, socket, struct, subprocess, sys
-stage, web_server = sys.argv[1:3]
+stage = sys.argv[1]
 subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-if web_server:
-    subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/mnt"], check=True)
-    os.mkdir("/mnt/upper")
-    os.mkdir("/mnt/work")
-    subprocess.run(["mount", "-t", "overlay", "-o", f"lowerdir={web_server}:/usr,upperdir=/mnt/upper,workdir=/mnt/work", "overlay", "/usr"],
-                   check=True)
 subprocess.run(["mount", "--make-rshared", "/"], check=True)
 request = struct.pack("16sH14x", b"lo", 1 | 64)
 fcntl.ioctl(socket.socket(socket.AF_INET, socket.SOCK_DGRAM), 0x8914, request)
@@ -54,7 +48,7 @@ for share, user in (("a.example", 1001), ("b.example", 1002)):  # as share-dirs 
     for path, mode in (("", 0o750), ("/.sessions", 0o700), ("/.sessions/sess_1", 0o600)):
         os.chown(f"/srv/{share}{path}", user, 33)
         os.chmod(f"/srv/{share}{path}", mode)
-os.execv(sys.argv[3], sys.argv[3:])
+os.execv(sys.argv[2], sys.argv[2:])
 """
 
 CLUSTER = """cluster = demo
@@ -147,9 +141,9 @@ def keys():
 class Site(Supervised):
     """A supervisor as node php1 (or web1) of a small cluster on loopback addresses."""
 
-    def __init__(self, services, start, pages=None, node="php1", more=""):
+    def __init__(self, services, start, pages=None, node="php1", more="", version=PHP_VERSION):
         """`more`: lines for the section of b.example."""
-        cluster = CLUSTER + more
+        cluster = f"php-version = {version}\n{CLUSTER}{more}"
         secret = ""
         for name in re.findall(r"\[node (\S+)\]", CLUSTER):
             own, public = keys()
@@ -166,7 +160,7 @@ class Site(Supervised):
                 with open(path, "w", encoding="utf-8") as file:
                     file.write(text)
         self.write("services/share@.service", NOTHING)
-        self.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, self.stage, web_server()]
+        self.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, self.stage]
 
     def in_network(self, *command, **options):
         return subprocess.run(["nsenter", "--net", "--mount", f"--target={self.main_pid()}", *command],
@@ -184,10 +178,10 @@ class Site(Supervised):
         return int(status), body
 
 
-def site(pages, php=lambda text: text):
+def site(pages, php=lambda text: text, version=PHP_VERSION):
     services = {"lighttpd": shipped("lighttpd"), "php-cgi@": php(shipped("php-cgi@")), "network": NOTHING, "access-log@": NOTHING,
                 "https": NOTHING}
-    return Site(services, "log lighttpd php-cgi@%{shares}", pages)
+    return Site(services, "log lighttpd php-cgi@%{shares}", pages, version=version)
 
 
 @pytest.fixture(scope="module", name="hostile")
@@ -197,7 +191,6 @@ def compile_hostile(tmp_path_factory):
     return path
 
 
-@needs_web
 def test_pages_files_and_hosts():
     pages = {
         "srv/a.example/index.php": "<?php echo 'A ', $_SERVER['HTTP_X_SERVED_BY'], ' ', posix_geteuid();",
@@ -223,8 +216,8 @@ def test_pages_files_and_hosts():
         assert s.get("/file.txt/x.php")[0] == 404
 
 
-@needs_web
-def test_a_page_cannot_spawn_a_shell_nor_look_around():
+@each_php
+def test_a_page_cannot_spawn_a_shell_nor_look_around(version):
     """Whatever a page tries, its worker goes on: the same processes answer afterwards."""
     page = """<?php
     $tries = [
@@ -244,7 +237,7 @@ def test_a_page_cannot_spawn_a_shell_nor_look_around():
         echo $name, $got === false || $got === null ? " no\\n" : " GOT IT\\n";
     }
     """
-    with site({"srv/a.example/try.php": page, "srv/a.example/pid.php": "<?php echo getmypid();"}) as s:
+    with site({"srv/a.example/try.php": page, "srv/a.example/pid.php": "<?php echo getmypid();"}, version=version) as s:
         s.wait_state("lighttpd", "ready")
         before = s.workers("php-cgi@a.example")
         status, text = s.get("/try.php")
@@ -254,8 +247,8 @@ def test_a_page_cannot_spawn_a_shell_nor_look_around():
         assert s.workers("php-cgi@a.example") == before
 
 
-@needs_web
-def test_a_page_runs_the_programs_that_its_share_names():
+@each_php
+def test_a_page_runs_the_programs_that_its_share_names(version):
     """By all ways that PHP has; they run as the page does, and gain nothing by it. A share that names none runs none."""
     page = """<?php
     error_reporting(0);
@@ -276,7 +269,7 @@ def test_a_page_runs_the_programs_that_its_share_names():
         'after' => file_put_contents('after', 'x') && unlink('after'),
     ]);
     """
-    with site({"srv/a.example/run.php": page, "srv/b.example/run.php": page}) as s:
+    with site({"srv/a.example/run.php": page, "srv/b.example/run.php": page}, version=version) as s:
         s.wait_state("lighttpd", "ready")
         before = {host: s.workers(f"php-cgi@{host}") for host in ("a.example", "b.example")}
         for host, expected in {
@@ -290,7 +283,6 @@ def test_a_page_runs_the_programs_that_its_share_names():
         assert {host: s.workers(f"php-cgi@{host}") for host in before} == before
 
 
-@needs_web
 @pytest.mark.parametrize("wall", ["user", "cage"])
 def test_a_page_gets_nothing_of_another_site(wall):
     """Each of two walls holds alone: the file server tells the sites' users apart; and a worker's cage shows it its own share only,
@@ -337,7 +329,6 @@ def test_a_page_gets_nothing_of_another_site(wall):
             assert not got["got"]
 
 
-@needs_web
 def test_a_new_site_disturbs_no_other():
     """Wherever it stands in cluster.conf: the others' workers, at their ports, go on."""
     with site({"srv/b.example/x.php": "<?php echo 'page';"}) as s:
@@ -354,7 +345,6 @@ def test_a_new_site_disturbs_no_other():
         assert s.get("/x.php", "b.example") == (200, "page")
 
 
-@needs_web
 @pytest.mark.parametrize("balance", ["least-connection", "sticky"])
 def test_the_web_server_is_told_how_to_choose_a_php_node(balance):
     with site({"srv/a.example/x.php": "<?php echo 'page';"}) as s:
@@ -371,7 +361,6 @@ def test_the_web_server_is_told_how_to_choose_a_php_node(balance):
         assert re.search(rf'fastcgi.balance\s*=\s*"{balance}"', told)
 
 
-@needs_web
 def test_fastcgi_answers_web_nodes_only():
     with site({"srv/a.example/x.php": "<?php echo 'page';"}) as s:
         s.wait_state("php-cgi@a.example", "ready")
@@ -386,7 +375,6 @@ def test_fastcgi_answers_web_nodes_only():
         assert stranger.stdout == "" and "timed out" in stranger.stderr
 
 
-@needs_web
 @pytest.mark.skipif(SANITIZED, reason="minutes, and it is PHP that does most of it")
 def test_killed_and_recycled_workers_refuse_nobody():
     pages = {"srv/a.example/x.php": "<?php echo 'page';"}
@@ -403,7 +391,6 @@ def test_killed_and_recycled_workers_refuse_nobody():
         assert s.status("php-cgi@a.example")["starts"] == 4
 
 
-@needs_web
 def test_an_orderly_stop_of_the_web_server_ends_well():
     with site({"srv/a.example/file.txt": "static A"}) as s:
         s.wait_state("lighttpd", "ready")

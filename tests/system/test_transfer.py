@@ -10,10 +10,7 @@ import pytest
 from supervised import BINARY, SANITIZED, TOP, wait_for
 from test_https import change_cluster, of
 from test_sandbox import NOTHING, Site, pytestmark  # noqa: F401
-from unpacked import Programs
 
-PACKAGES = ("libnss-extrausers", "openssh-server", "openssh-sftp-server", "rsync")
-PROGRAMS = ("/usr/sbin/sshd", "/usr/lib/openssh/sftp-server", "/usr/bin/rsync")
 SHARE = "/srv/b.example"
 
 # What the image has and this machine has not: the names of the sites' owners, and the user ssh.
@@ -35,34 +32,16 @@ class Customers(Site):
     """Both ends on one machine: the web node's is 127.0.0.1, the php node's 127.0.0.2."""
 
     def __init__(self, place):
-        programs = Programs(place / "programs", "image-php", only=PACKAGES)
         self.place = place
         self.keys = {}
         for name in ("ann", "bob", "eve", "backups"):
             subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", place / name], check=True)
             self.keys[name] = (place / f"{name}.pub").read_text("ascii").strip()
 
-        def at(text):
-            """Programs in /mnt, in place of those of the image."""
-            for path in (*PROGRAMS, "/usr/lib/ssh-door"):
-                text = text.replace(path, f"/mnt/{os.path.basename(path)}")
-            for key in ("read", "execute"):
-                text = text.replace(f"paths-{key} = ", f"paths-{key} = /mnt ")
-            return text.replace("paths-read", "environment = LD_LIBRARY_PATH=/mnt\npaths-read")
-
-        super().__init__({"network": NOTHING, "ssh-store": NOTHING, "ssh-users": of("ssh", "ssh-users"), "ssh@": at(of("ssh", "ssh@")),
+        super().__init__({"network": NOTHING, "ssh-store": NOTHING, "ssh-users": of("ssh", "ssh-users"), "ssh@": of("ssh", "ssh@"),
                           "ssh-forward@": of("ssh", "ssh-forward@").replace("0.0.0.0", "127.0.0.1").replace("%{leases6.web}", "::1"),
-                          "transfer@": at(of("ssh", "transfer@"))},
+                          "transfer@": of("ssh", "transfer@")},
                          "log ssh-forward@%{ssh} ssh@%{ssh} transfer@%{shares.ssh}")
-        for name in ("passwd.in", "sshd.conf.in"):
-            with open(os.path.join(TOP, "services", "ssh", name), encoding="utf-8") as file:
-                self.write(f"services/ssh/{name}", at(file.read()))
-        mnt = os.path.join(self.stage, "mnt")
-        shutil.copytree(programs.libraries, mnt)
-        for path in PROGRAMS:
-            shutil.copy(programs.find(path), mnt)
-        shutil.copy(programs.find("/usr/lib/libnss_extrausers.so.2"), mnt)
-        shutil.copy(BINARY, f"{mnt}/ssh-door")
         change_cluster(self, top=f"backup-key = {self.keys['backups']}", a=f"ssh-key = {self.keys['ann']}",
                        b=f"ssh-key = {self.keys['ann']}\nssh-key = {self.keys['bob']}")
         self.prefix += ["/bin/sh", "-ec", ENTER, "sh"]
@@ -97,7 +76,7 @@ class Customers(Site):
         return self.in_network("sftp", "-b", "-", *self.options(who), f"{site}@127.0.0.1", input=batch)
 
     def rsync(self, who, *words):
-        return self.in_network("env", "LD_LIBRARY_PATH=/mnt", "/mnt/rsync", "-e", "ssh " + " ".join(self.options(who)), *words)
+        return self.in_network("rsync", "-e", "ssh " + " ".join(self.options(who)), *words)
 
 
 def cut_off(s, program, what, ready):
@@ -192,7 +171,7 @@ def test_what_comes_by_rsync_too(site):
     assert s.rsync("bob", "-a", f"{folder}/", "b.example@127.0.0.1:site").returncode == 0
     shutil.copy(site.place / "large", folder / "in" / "film")
     assert "--inplace" in s.rsync("bob", "-a", "--inplace", f"{folder}/", "b.example@127.0.0.1:site").stderr
-    slowly = ["env", "LD_LIBRARY_PATH=/mnt", "/mnt/rsync", "-a", "--bwlimit=2500", "-e", "ssh " + " ".join(s.options("bob")), f"{folder}/",
+    slowly = ["rsync", "-a", "--bwlimit=2500", "-e", "ssh " + " ".join(s.options("bob")), f"{folder}/",
               "b.example@127.0.0.1:site"]
     cut_off(s, slowly, "", lambda: arrived(s, "*film*") > 400_000 or arrived(s, ".film*") > 400_000)
     assert "film" not in shell(s, f"ls {SHARE}/site/in")

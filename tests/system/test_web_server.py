@@ -21,11 +21,12 @@ import time
 import pytest
 
 from supervised import SANITIZED, TOP, Supervised, bound, free_port, wait_for
-from unpacked import Programs
+from unpacked import PHP_VERSION, needs_programs
 
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="the web server and the sites have users of their own"),
     pytest.mark.skipif(SANITIZED, reason="it is about other programs"),
+    needs_programs,
 ]
 
 CLUSTER = """cluster = testing
@@ -104,9 +105,8 @@ echo json_encode(['script' => basename(__FILE__), 'server' => $_SERVER, 'get' =>
 """
 
 
-def shipped(folder, place, port, programs, own=()):
+def shipped(folder, place, port, own=()):
     """A service file and its templates, with other places. `own`: files that take the place of those with their names."""
-    ini = f"{place}/php"
     instead = {
         "/srv": f"{place}/srv",
         "/run/lighttpd": f"{place}/lighttpd",
@@ -118,12 +118,6 @@ def shipped(folder, place, port, programs, own=()):
         "/run/mail": f"{place}/mail",
         "runtime-directory = access-log lighttpd passwords\n": f"writable = {place}/access-log\n", "runtime-directory = access-log\n": "",
         "runtime-directory = passwords\n": "",
-        "/usr/share/supervisor": f"{ini}/usr/share/supervisor",
-        "/usr/sbin/lighttpd": f"{programs.find('/usr/sbin/lighttpd')} -m {place}/modules",
-        "/usr/bin/php-cgi8.2 -c /etc": f"{programs.find('/usr/bin/php-cgi8.2')} -c {ini}/etc",
-        " -dsession": f" -dzend_extension={programs.find('/usr/lib/php/20220829/opcache.so')} -dsession",
-        "paths-read = ": f"environment = LD_LIBRARY_PATH={programs.libraries}\npaths-read = {ini} ",
-        "paths-execute = ": f"paths-execute = {place} ",
     }
     texts = {}
     for path in pathlib.Path(TOP, "services", folder).iterdir():
@@ -142,25 +136,19 @@ class Site:
     """lighttpd and the PHP workers of three sites, in one supervisor."""
 
     def __init__(self, cluster=CLUSTER, own=()):
-        # Not below /tmp, where the checkout and its cache may be: the services have a /tmp of their own.
+        # Not below /tmp: the services have a /tmp of their own.
         self.place = tempfile.mkdtemp(prefix="web-server-", dir="/var/tmp")
         os.chmod(self.place, 0o755)
         self.port = free_port()
         ports = {f"port_{name}": free_port_below(32768) for name in "abcde"}
-        files = {"cluster.conf": cluster.format(**ports)}
-        programs = Programs(os.path.join(self.place, "programs"), "image-web", "image-php", mounted_at=f"{self.place}/unpacked")
-        shutil.copytree(os.path.join(TOP, "image", "root", "php"), f"{self.place}/php", symlinks=True)
-        os.mkdir(programs.mounted_at)
-        for root in programs.roots:
-            programs.gather(root / "usr/lib/lighttpd", pathlib.Path(self.place, "modules"))
+        files = {"cluster.conf": f"php-version = {PHP_VERSION}\n" + cluster.format(**ports)}
         for folder in ("lighttpd", "php-cgi"):
-            files.update(shipped(folder, self.place, self.port, programs, own))
+            files.update(shipped(folder, self.place, self.port, own))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))
             shutil.chown(os.path.join(self.place, name), owner)
         services = "log lighttpd spool access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
         self.supervised = Supervised({}, services, files=files, extra=["--node=php1"])
-        self.supervised.wrap = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" "$1"; shift; exec "$@"', programs.unpacked, programs.mounted_at]
         for share, user in (("a.example", 800), ("b.example", 1001), ("c.example", 800), ("d.example", 800), ("e.example", 800)):
             self.file(share, "index.php", TELL)
             self.file(share, "name.txt", share)

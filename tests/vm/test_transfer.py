@@ -10,9 +10,11 @@ import time
 
 from nodes import TOP, own_machines, recipe, wait_for
 
-sys.path.append(os.path.join(TOP, "tests", "system"))
-from unpacked import Programs  # noqa: E402
+sys.path.append(os.path.join(TOP, "image"))
+from baking.debs import Debs  # noqa: E402
+from baking.tools import Tools  # noqa: E402
 
+CACHE = os.environ.get("CACHE", os.path.join(TOP, ".cache"))
 SITE = "a.example"
 SIZE = 12_000_000
 
@@ -20,7 +22,7 @@ SIZE = 12_000_000
 class Owner:
     def __init__(self, cluster, place):
         self.cluster, self.place = cluster, place
-        self.programs = Programs(os.path.join(place, "programs"), "image-php", only=("rsync",))
+        self.tools = Tools(CACHE, Debs(CACHE, "test-rsync", ["rsync"]))
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{place}/key"], check=True)
         with open(f"{place}/key.pub", encoding="ascii") as public, open(f"{cluster.state.cluster}/cluster.conf", encoding="ascii") as file:
             text = file.read().replace(f"[share {SITE}]\n", f"[share {SITE}]\nssh-key = {public.read()}")
@@ -35,14 +37,11 @@ class Owner:
         return ["sftp", "-b", "-", *options, *self.options, f"{SITE}@127.0.0.1"]
 
     def rsync(self, name, *options):
-        return [self.programs.find("/usr/bin/rsync"), "-t", *options, "-e", "ssh " + " ".join(self.options), f"{self.place}/{name}",
+        return [self.tools.path("/usr/bin/rsync"), "-t", *options, "-e", "ssh " + " ".join(self.options), f"{self.place}/{name}",
                 f"{SITE}@127.0.0.1:."]
 
     def run(self, command, text=""):
-        return subprocess.run(command, input=text, capture_output=True, text=True, timeout=300, check=False, env=self.environment())
-
-    def environment(self):
-        return {**os.environ, "LD_LIBRARY_PATH": str(self.programs.libraries)}
+        return subprocess.run(command, input=text, capture_output=True, text=True, timeout=300, check=False)
 
     def arrived(self):
         """Bytes of what has no name yet."""
@@ -81,8 +80,7 @@ def goes_on(cluster, owner, name, slowly, again, whose_death, measured):
         file.write(content)
     visitor = Visitor(cluster, name, content)
     visitor.start()
-    with subprocess.Popen(slowly, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                          env=owner.environment()) as client:
+    with subprocess.Popen(slowly, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
         client.stdin.write(f"put {owner.place}/{name}\n")
         client.stdin.flush()
         wait_for("some of it", lambda: owner.arrived() > 1_000_000)
