@@ -33,6 +33,7 @@ usage: ./build.sh [VERB [ARGUMENT...]]
                     (up, down, status, ctl, kill, cut, ...: ./build.sh demo help)
   image ARGUMENT... bake the image of a role: --profile=web --out DIR
                     (./build.sh image --help)
+  updates DIR...    list the packages of these images that have security updates
   package [DIR]     a Debian package of the program, with demo and image (into build/)
   bench [NAME...]   measure (./build.sh bench help)
   sim ARGUMENT...   simulate the gossip of a cluster, with faults; a seed replays a run
@@ -131,6 +132,7 @@ main() {
 		need_file image/bake.sh
 		run_image "$@"
 		;;
+	updates) run_updates "$@" ;;
 	package)
 		# Completion is written by a program that runs here.
 		(TARGET='' have_program switch)

@@ -1,13 +1,13 @@
-"""Bakes the image of a role: kernel, initramfs, kernel command line, manifest.
+"""Bakes the image of a role: kernel, initramfs, kernel command line, manifest, package list.
 
 See `./build.sh image --help`, and image/roles/README.md for what goes in.
 """
 
 import argparse
+import copy
 import fcntl
 import hashlib
 import os
-import posixpath
 import shutil
 import signal
 import stat
@@ -15,10 +15,14 @@ import subprocess
 import sys
 import time
 
-from baking import BakeError, FetchError, elf, mariadb, ocfs2, packed, php
+from baking import BakeError, elf, ocfs2, packed, php, sbom
+from baking.archive import RELEASE
+from baking.command import run
 from baking.cpio import Tree, archive
-from baking.debs import Debs, package_list, run
+from baking.debs import Debs, package_list
+from baking.image import Image
 from baking.kmod import Modules
+from baking.tools import Tools
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(HERE)
@@ -29,8 +33,9 @@ KERNEL_PARTS = ["--exclude=*/drivers/gpu", "--exclude=*/drivers/media", "--exclu
                 "--exclude=*/drivers/usb", "--exclude=*/drivers/staging", "--exclude=*/drivers/iio",
                 "--exclude=*/drivers/input/*/*", "--exclude=*/drivers/hwmon", "--exclude=*/kernel/sound"]  # fmt: skip
 
-# bake.sh then fetches apt's index anew and tries once more.
-EXIT_FETCH = 75
+# Dependencies that are needed, though they are not in Debian's section libs.
+BINUTILS = ("binutils", "libbinutils", "libctf", "libsframe")
+KERNEL_BUILD = ("linux-image-", "linux-headers-", "linux-kbuild-", "linux-source-", "gcc-", "cpp-", *BINUTILS)
 
 COMMAND_LINE = [
     "console=ttyS0",
@@ -48,13 +53,17 @@ COMMAND_LINE = [
     "audit=0",
 ]
 
+# The default, tmpfs, may fill only half of the memory that the initrd leaves.
+LARGE_IMAGE = ["rootfstype=ramfs"]
+KERNEL_MIB = 96
+
 COMPRESSORS = {
     "none": None,
     # The bytes must not depend on the number of processors: zstd's do not (its -T1 is the same as
     # -T8), xz's do. Level 9 takes a second, 19 takes twenty for 11 % less. The kernel knows only
     # CRC32 of xz's checksums.
-    "zstd": ["zstd", "-9", "-T0", "-q", "-c"],
-    "xz": ["xz", "-T1", "--check=crc32", "-c"],
+    "zstd": ["/usr/bin/zstd", "-9", "-T0", "-q", "-c"],
+    "xz": ["/usr/bin/xz", "-T1", "--check=crc32", "-c"],
 }
 
 
@@ -75,7 +84,7 @@ def parse_arguments(argv):
     parser = argparse.ArgumentParser(
         prog=f"{os.environ.get('CALLED', './build.sh')} image",
         description="Bake the VM image of a role from Debian packages: DIR/vmlinuz, DIR/initrd, "
-        "DIR/cmdline and DIR/manifest. The same inputs give the same bytes.",
+        "DIR/cmdline, DIR/manifest and DIR/sbom.json. The same inputs give the same bytes.",
     )
     parser.add_argument("--profile", required=True, metavar="NAME", help="the profile the VM starts with")
     parser.add_argument("--role", metavar="ROLE",
@@ -93,166 +102,6 @@ def parse_arguments(argv):
                         help="keep Debian's ocfs2 module, which loses acknowledged NFS writes: for tests")  # fmt: skip
     parser.add_argument("--update", action="store_true", help="ask apt again which package versions there are")
     return parser.parse_args(argv)
-
-
-class Image:
-    """An image in the making: the tree, and where each file came from."""
-
-    def __init__(self, debs):
-        self.tree = Tree()
-        self.debs = debs
-        self.used = {}  # package name -> version
-        self.libraries = set()
-        self.packed = False  # whether /usr stays compressed in the machine's memory
-        self.memory_mib = 0  # what the role's services need
-
-    def fetch(self, path, wanted_by):
-        found = self.debs.find(path)
-        if not found:
-            raise BakeError(f"{path}: none of the role's packages has it (wanted by {wanted_by}; packages: image/packages)")
-        file, record = found
-        self.used[record["Package"]] = record["Version"]
-        with open(file, "rb") as source:
-            return source.read(), stat.S_IMODE(os.stat(file).st_mode)
-
-    def file(self, path, where, destination=None):
-        data, mode = self.fetch(path, where)
-        # Plain permissions: nothing in an image is set-uid, whatever its package says.
-        self.tree.file(destination or path, data, 0o755 if mode & 0o111 else 0o644)
-        return data
-
-    def whole_tree(self, path, without, where):
-        found = self.debs.find(path)
-        if not found or not os.path.isdir(found[0]):
-            raise BakeError(f"{where}: none of the role's packages has a directory {path}")
-        self.used[found[1]["Package"]] = found[1]["Version"]
-        self.host_files(found[0], path, without)
-
-    def joined(self, path, destination, where):
-        """The files of a directory as one file, in the order of their names."""
-        directory, record = self.debs.find(path) or (None, None)
-        if not directory or not os.path.isdir(directory):
-            raise BakeError(f"{where}: none of the role's packages has a directory {path}")
-        self.used[record["Package"]] = record["Version"]
-        parts = []
-        for name in sorted(os.listdir(directory)):
-            with open(os.path.join(directory, name), "rb") as source:
-                parts.append(source.read().rstrip(b"\n") + b"\n")
-        self.tree.file(destination, b"".join(parts))
-
-    def locales(self, names, where):
-        """What several have in common is in the package once, and links lead to it."""
-        top = "/usr/lib/locale"
-        for name in names:
-            self.whole_tree(f"{top}/{name}.utf8", (), where)
-        for path, (mode, target, _) in list(self.tree.nodes.items()):
-            target = posixpath.normpath(posixpath.join(posixpath.dirname(path), target.decode())) if stat.S_ISLNK(mode) else ""
-            if target.startswith(top) and target not in self.tree:
-                self.file(target, where)
-
-    def php_extensions(self, without):
-        before = set(self.used)
-        for extension in php.extensions(self.debs, php.version(self.debs.packages)):
-            if extension.name not in without:
-                self.tree.file(extension.ini, extension.settings)
-                self.program(extension.library, extension.ini)
-        for record in self.debs.plan:
-            if record["Package"] in set(self.used) - before:
-                self.plugins(record)
-
-    def plugins(self, record):
-        """What a package has in folders beside its libraries, which those open by themselves: ImageMagick's formats."""
-        root, place = self.debs.root(record), "/usr/lib/x86_64-linux-gnu"
-        for where, _, names in os.walk(root + place):
-            for name in names if where != root + place else ():
-                path = os.path.join(where, name).removeprefix(root)
-                self.host_files(root + path, path)
-                if elf.is_elf(self.tree.read(path)):
-                    self.libraries_of(self.tree.read(path), path)
-
-    def program(self, path, where):
-        self.libraries_of(self.file(path, where), path)
-
-    def libraries_of(self, data, name):
-        """Copies what the program's loader would look for, into the directory where it looks."""
-        interpreter, needed = elf.wanted(data, name)
-        paths = [f"/lib/x86_64-linux-gnu/{soname}" for soname in needed if not soname.startswith("ld-linux")]
-        if interpreter:
-            paths.append(interpreter)
-        for path in paths:
-            if path in self.libraries:
-                continue
-            self.libraries.add(path)
-            data, _ = self.fetch(path, name)
-            self.tree.file(path, data, 0o755)
-            self.libraries_of(data, path)
-
-    def host_files(self, source, destination, without=()):
-        """A file or a directory of this machine, except the entries named; symbolic links stay
-        what they are."""
-        if os.path.islink(source):
-            self.tree.link(destination, os.readlink(source))
-        elif os.path.isdir(source):
-            if posixpath.normpath(destination) != "/":
-                self.tree.directory(destination)
-            for name in sorted(set(os.listdir(source)) - set(without)):
-                self.host_files(os.path.join(source, name), posixpath.join(destination, name))
-        elif os.path.isfile(source):
-            with open(source, "rb") as file:
-                self.tree.file(destination, file.read(), 0o755 if os.access(source, os.X_OK) else 0o644)
-        else:
-            raise BakeError(f"{source}: neither a file, a directory nor a link: cannot be put into an image")
-
-    def role(self, name):
-        """Carries out one file of image/roles; the names of the kernel modules that it wants."""
-        modules = []
-        path = os.path.join(HERE, "roles", name)
-        with open(path, encoding="utf-8") as file:
-            for number, line in enumerate(file, start=1):
-                words = line.partition("#")[0].split()
-                if words:
-                    where = f"{os.path.relpath(path, TOP)}:{number}"
-                    modules += self.role_line(words, where)
-        extra = os.path.join(HERE, "root", name)
-        if os.path.isdir(extra):
-            self.host_files(extra, "/")
-        return modules
-
-    def role_line(self, words, where):
-        match words:
-            case ["module", *names] if names:
-                return names
-            case ["program", *paths] if paths:
-                for path in paths:
-                    self.program(path, where)
-            case ["file", path]:
-                self.file(path, where)
-            case ["file", path, destination]:
-                self.file(path, where, destination)
-            case ["tree", path, *without]:
-                self.whole_tree(path, without, where)
-            case ["join", path, destination]:
-                self.joined(path, destination, where)
-            case ["mariadb-upgrade", destination]:
-                program = self.debs.find("/usr/bin/mariadb-upgrade")
-                if not program:
-                    raise BakeError(f"{where}: none of the role's packages has /usr/bin/mariadb-upgrade")
-                self.tree.file(destination, mariadb.upgrade_statements(program[0]))
-            case ["php-extensions", *without]:
-                self.php_extensions(without)
-            case ["locale", *names] if names:
-                self.locales(names, where)
-            case ["packed"]:
-                self.packed = True
-            case ["memory", mib] if mib.isdecimal():
-                self.memory_mib = int(mib)
-            case ["directory", mode, path]:
-                self.tree.directory(path, int(mode, 8))
-            case ["link", path, target]:
-                self.tree.link(path, target)
-            case _:
-                raise BakeError(f"{where}: expected module, program, file, tree, join, locale, mariadb-upgrade, php-extensions, packed, memory, directory or link, found: {' '.join(words)}")
-        return []
 
 
 def put_supervisor(image, binary):
@@ -282,38 +131,38 @@ def put_modules(tree, modules, names):
 def initrd_of(image, modules, compressor, cache):
     """The bytes of the initrd, and the MiB of memory that a machine needs for it; 0: nobody has measured that."""
     mtime = int(os.environ.get("SOURCE_DATE_EPOCH", "1"))
-    outside, usr = image.tree, b""
+    tools = modules.tools
+    outside, last = image.tree, Tree()
     if image.packed:
-        usr = packed.squashfs(image.tree, "/usr", mtime, cache)
+        rest = copy.deepcopy(image.tree)
+        for name, paths in image.parts.items():
+            last.file(f"/image/parts/{name}", packed.squashfs(packed.split_off(rest, name, paths), "/usr", mtime, cache, tools))
+        last.file("/image/usr", packed.squashfs(rest, "/usr", mtime, cache, tools))
         outside = image.tree.without("/usr")
         put_modules(outside, modules, ["loop", "squashfs"])
     needed = 0
     if image.memory_mib:
-        needed = image.memory_mib + (len(usr) + sum(len(data) for _, data, _ in outside.nodes.values()) >> 20)
+        size_mib = sum(len(data) for tree in (outside, last) for _, data, _ in tree.nodes.values()) >> 20
+        # While the kernel unpacks the initrd, it holds both forms.
+        needed = max(image.memory_mib + size_mib, KERNEL_MIB + 2 * size_mib)
         outside.file("/image/memory", f"{needed}\n".encode())
     initrd = archive(outside, mtime)
     if compressor:
-        initrd = run(compressor, input=initrd)
-    if usr:
+        initrd = run([tools.path(compressor[0]), *compressor[1:]], input=initrd)
+    if image.packed:
         # An archive of its own, as it is: to compress it once more would only cost time. It begins at a multiple of four.
-        last = Tree()
-        last.file("/image/usr", usr)
         initrd += b"\0" * (-len(initrd) % 4) + archive(last, mtime)
     return initrd, needed
 
 
-def kernel_packages(cache, packages, update=False, version=""):
-    return Debs(cache, "kernel" + version, packages["image-kernel"], update=update, say=step, libraries=False,
-                keep=("linux-image-6", "linux-headers-6", "linux-kbuild-6", "linux-source-"))  # fmt: skip
-
-
 def kernel(cache, packages, options, version=""):
     """The kernel's packages and the record of the one that holds it, its modules, its file."""
-    debs = kernel_packages(cache, packages, options.update and not version, version)
-    image = next((r for r in debs.plan if r["Package"].startswith("linux-image-6")), None)
+    update = options.update and not version
+    debs = Debs(cache, "kernel" + version, packages["image-kernel"], update=update, say=step, keep=KERNEL_BUILD)
+    image = next((r for r in debs.plan if ocfs2.IMAGE.fullmatch(r["Package"])), None)
     if not image:
         raise BakeError("apt resolved linux-image-amd64 to no kernel package")
-    modules = Modules(debs.root(image, KERNEL_PARTS))
+    modules = Modules(debs.root(image, KERNEL_PARTS), Tools(cache, debs.other("tools", packages["image-tools"], keep=BINUTILS)))
     vmlinuz = os.path.join(debs.root(image, KERNEL_PARTS), "boot", "vmlinuz-" + modules.version)
     if not os.path.exists(vmlinuz):
         raise BakeError(f"{image['Package']} {image['Version']} holds no boot/vmlinuz-{modules.version}")
@@ -327,16 +176,17 @@ def kernel_with_ocfs2(cache, packages, options):
     while True:
         debs, record, modules, _ = found
         try:
-            modules.replace("ocfs2", ocfs2.build(cache, debs, record["Version"], modules.version, step))
+            for name in ocfs2.PATCHES:
+                modules.replace(name, ocfs2.build(cache, debs, record["Version"], modules.version, step, name))
             return found
         except ocfs2.Unfit as error:
             step(f"ocfs2: the fix cannot be built for kernel {record['Version']}: {error}")
-        earlier = ocfs2.earlier_kernels(newest) if earlier is None else earlier
+        earlier = ocfs2.earlier_kernels(cache, newest) if earlier is None else earlier
         if not earlier:
             raise BakeError(f"ocfs2: the fix can be built for no kernel of the archive, from {newest} down (--stock-ocfs2 does without it)")
         version, pinned = earlier.pop(0)
         step(f"ocfs2: trying kernel {version}, which lacks what was mended in {newest}")
-        found = kernel(cache, {"image-kernel": pinned}, options, "-" + version)
+        found = kernel(cache, {**packages, "image-kernel": pinned}, options, "-" + version)
 
 
 def write(path, data):
@@ -345,13 +195,12 @@ def write(path, data):
     os.replace(path + ".new", path)
 
 
-def manifest(image, kernel_record, options, sizes, memory_mib):
+def manifest(image, options, sizes, memory_mib):
     lines = [f"profile {options.profile}", f"initrd {options.compress}"]
     lines += [f"size {name} {size}" for name, size in sizes.items()]
     lines += [f"size total {sum(sizes.values())}"]
     lines += [f"memory {memory_mib} MiB"] if memory_mib else []
-    lines += [f"package {kernel_record['Package']} {kernel_record['Version']}"]
-    lines += [f"package {name} {version}" for name, version in sorted(image.used.items())]
+    lines += sorted({f"package {package.name} {package.version}" for package in image.used})
     for path, (mode, data, _) in sorted(image.tree.nodes.items()):
         if stat.S_ISREG(mode):
             lines.append(f"file {path} {stat.S_IMODE(mode):04o} {len(data)} {hashlib.sha256(data).hexdigest()}")
@@ -360,16 +209,6 @@ def manifest(image, kernel_record, options, sizes, memory_mib):
         else:
             lines.append(f"{'directory' if stat.S_ISDIR(mode) else 'device'} {path} {stat.S_IMODE(mode):04o}")
     return "".join(line + "\n" for line in lines).encode()
-
-
-def role_packages(cache, role, packages, options):
-    """The packages of the role's programs, and of the PHP extensions that the options add."""
-    version = php.version(packages)
-    if options.php and not version:
-        raise BakeError(f"--php: the role {role} has no PHP")
-    more = [php.package(name, version) for name in sorted(set(options.php))]
-    keep = [f"php{version}-"] if version else []
-    return Debs(cache, "+".join([role, *options.parts, *more]), packages + more, update=options.update, say=step, keep=keep)
 
 
 def bake(options):
@@ -395,14 +234,19 @@ def bake(options):
         step(f"{role}: packages")
         files = ["common", role, *(f"{role}+{part}" for part in options.parts)]
         wanted = [package for file in files for package in packages.get("image-" + file, [])]
-        debs = role_packages(cache, role, wanted, options)
-        image = Image(debs)
+        image = Image(Debs(cache, "+".join([role, *options.parts]), wanted, update=options.update, say=step))
         names = [name for file in files for name in image.role(file)]
+        if image.has_php:
+            php.add_all(image, options.php)
+        elif options.php:
+            raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel
         _, kernel_record, modules, vmlinuz = choose(cache, packages, options)
 
     step(f"{role}: files and kernel modules")
     put_modules(image.tree, modules, names)
+    image.used.add(sbom.package(kernel_record, RELEASE))
+    image.tree.file(f"/image/{sbom.NAME}", sbom.text(options.profile, image.used))
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
     for source, _, destination in additions:
         image.host_files(source, destination)
@@ -412,9 +256,11 @@ def bake(options):
     os.makedirs(options.out, exist_ok=True)
     shutil.copyfile(vmlinuz, os.path.join(options.out, "vmlinuz"))
     write(os.path.join(options.out, "initrd"), initrd)
-    write(os.path.join(options.out, "cmdline"), " ".join(COMMAND_LINE + ["--", f"--profile={options.profile}"]).encode() + b"\n")
+    words = [*COMMAND_LINE, *(LARGE_IMAGE if image.parts else []), "--", f"--profile={options.profile}"]
+    write(os.path.join(options.out, "cmdline"), " ".join(words).encode() + b"\n")
+    write(os.path.join(options.out, sbom.NAME), image.tree.read(f"/image/{sbom.NAME}"))
     sizes = {name: os.path.getsize(os.path.join(options.out, name)) for name in ("vmlinuz", "initrd")}
-    write(os.path.join(options.out, "manifest"), manifest(image, kernel_record, options, sizes, memory_mib))
+    write(os.path.join(options.out, "manifest"), manifest(image, options, sizes, memory_mib))
     total = sum(sizes.values())
     step(f"{role}: {options.out}, kernel {modules.version} {sizes['vmlinuz'] / 1e6:.1f} MB + initrd {sizes['initrd'] / 1e6:.1f} MB "
          f"= {total / 1e6:.1f} MB" + (f", for machines of {memory_mib} MiB or more" if memory_mib else "")
@@ -428,7 +274,7 @@ def main():
         bake(parse_arguments(sys.argv[1:]))
     except BakeError as error:
         print(f"error: {error}", file=sys.stderr)
-        return EXIT_FETCH if isinstance(error, FetchError) else 1
+        return 1
     except OSError as error:
         print(f"error: {error.filename}: {error.strerror}", file=sys.stderr)
         return 1

@@ -4,7 +4,7 @@
 # has a function `have_program`, after which BUILD/supervisor is there; its arguments are sections of
 # image/packages that whoever compiles it needs as well.
 #
-#   run_demo [ARGUMENT…], run_image [ARGUMENT…]
+#   run_demo [ARGUMENT…], run_image [ARGUMENT…], run_updates [ARGUMENT…]
 
 # Whether these arguments of `demo` boot something: what runs already needs nothing new, a text neither.
 demo_boots() {
@@ -45,4 +45,10 @@ run_image() {
 	fi
 	cd "$START_DIR" || exit
 	exec "$TOP/image/bake.sh" "$@"
+}
+
+run_updates() {
+	need_packages bake
+	cd "$START_DIR" || exit
+	exec /usr/bin/python3 -B "$TOP/image/updates.py" "$@"
 }

@@ -2,7 +2,7 @@
 in the cache, never installed.
 
 What was resolved is written down (NAME.plan in the cache): while it and the packages it names are
-there, a further run needs no network and gives the same bytes, even after `apt-get update`.
+there, a further run needs no network and gives the same bytes, even with newer package lists.
 """
 
 import hashlib
@@ -13,23 +13,9 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from . import BakeError, FetchError
-
-# apt on its own sees the host's installed packages; here nothing counts as installed.
-NOTHING_INSTALLED = ["-o", "Dir::State::status=/dev/null"]
-
-
-def run(arguments, **options):
-    """Run a command; its output, or a BakeError with what it said."""
-    try:
-        done = subprocess.run(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False, **options)
-    except OSError as error:
-        raise BakeError(f"cannot run {arguments[0]}: {error.strerror}") from None
-    if done.returncode:
-        said = (done.stderr or done.stdout or b"").decode(errors="replace").strip()
-        said = "\n".join(said.splitlines()[-15:])
-        raise BakeError(f"`{' '.join(arguments)}` failed with {done.returncode}:\n{said}")
-    return done.stdout
+from . import BakeError
+from .archive import RELEASE, Archive
+from .command import run
 
 
 def package_list(path):
@@ -54,24 +40,40 @@ def _records(text):
 class Debs:
     """One set of packages with all their libraries."""
 
-    def __init__(self, cache, name, packages, keep=(), libraries=True, update=False, say=lambda text: None):
+    def __init__(self, cache, name, packages, keep=(), libraries=True, update=False, say=lambda text: None, release=RELEASE):
         """Of what the packages depend on, those of section libs are held (unless not `libraries`),
         and those whose names begin with one of `keep`. `say` is told what takes long."""
         self.say, self.with_libraries = say, libraries
+        self.cache, self.update, self.release = cache, update, release
+        self.archive = Archive(cache, release)
         self.where = os.path.join(cache, "debs")
         self.unpacked = os.path.join(cache, "unpacked")
         self.packages, self.keep = sorted(packages), keep
         os.makedirs(self.where, exist_ok=True)
         os.makedirs(self.unpacked, exist_ok=True)
-        self.plan_path = os.path.join(self.where, name + ".plan")
+        self.plan_path = os.path.join(self.archive.where, name + ".plan")
         self.plan = None if update else self._read_plan()
         if self.plan is None:
-            self.plan = self._resolve()
-            self._fetch()
-            self._write_plan()
-        self.roots = {}
+            try:
+                self._make_plan(update)
+            except BakeError:
+                if update:
+                    raise
+                # The packages named in old lists may be gone from the mirror.
+                self._make_plan(True)
+
+    def other(self, name, packages, release=RELEASE, keep=()):
+        """Another set, in the same cache."""
+        return Debs(self.cache, name, packages, keep=keep, update=self.update, say=self.say, release=release)
 
     # --- the plan
+
+    def _make_plan(self, update):
+        if update:
+            self.archive.update()
+        self.plan = self._resolve()
+        self._fetch()
+        self._write_plan()
 
     def _key(self):
         return "# " + " ".join(self.packages)
@@ -95,24 +97,20 @@ class Debs:
         os.replace(self.plan_path + ".new", self.plan_path)
 
     def _resolve(self):
-        base = ["apt-get", "install", "-s", "-qq", "--no-install-recommends", *NOTHING_INSTALLED]
-        try:
-            lines = run(base + self.packages).decode().splitlines()
-        except BakeError as error:
-            raise FetchError(f"apt cannot resolve {' '.join(self.packages)}: {error}") from None
+        lines = self.archive.apt("apt-get", "install", "-s", "-qq", *self.packages).splitlines()
         chosen = []
         for line in lines:
             if line.startswith("Inst "):
                 name, version = line.split()[1:3]
                 chosen.append(f"{name}={version.lstrip('(')}")
         if not chosen:
-            raise FetchError(f"apt found nothing to fetch for {' '.join(self.packages)}")
-        plan = []
-        for record in _records(run(["apt-cache", "show", *chosen]).decode()):
+            raise BakeError(f"apt found nothing to fetch for {' '.join(self.packages)}")
+        plan = {}
+        for record in _records(self.archive.apt("apt-cache", "show", *chosen)):
             name = record["Package"]
             if name in self.packages or (self.with_libraries and record.get("Section") == "libs") or name.startswith(tuple(self.keep)):
-                plan.append(record)
-        return sorted(plan, key=lambda record: record["Package"])
+                plan[name] = record
+        return sorted(plan.values(), key=lambda record: record["Package"])
 
     # --- fetching and unpacking
 
@@ -125,18 +123,14 @@ class Debs:
         missing = [r for r in self.plan if not os.path.exists(self._deb(r))]
         if not missing:
             return
-        options = ["-o", "APT::Sandbox::User=root"] if os.geteuid() == 0 else []
         size = sum(int(record["Size"]) for record in missing)
         self.say(f"fetching {len(missing)} package{'s' if len(missing) > 1 else ''}, {size / 1e6:.0f} MB")
         with tempfile.TemporaryDirectory(dir=self.where) as there:
-            try:
-                run(["apt-get", "download", "-qq", *options, *(f"{r['Package']}={r['Version']}" for r in missing)], cwd=there)
-            except BakeError as error:
-                raise FetchError(str(error)) from None
+            self.archive.apt("apt-get", "download", "-qq", *(f"{r['Package']}={r['Version']}" for r in missing), cwd=there)
             for record in missing:
                 fetched = os.path.join(there, os.path.basename(self._deb(record)))
                 if not os.path.exists(fetched):
-                    raise FetchError(f"apt-get download left no {os.path.basename(fetched)}")
+                    raise BakeError(f"apt-get download left no {os.path.basename(fetched)}")
                 os.replace(fetched, self._deb(record))
 
     def root(self, record, only=()):
@@ -179,7 +173,7 @@ class Debs:
 
     def find(self, path):
         """(file on disk, package record) of an absolute path of the set; None if no package has it.
-        /lib and /usr/lib, /bin and /usr/bin … are the same place, as on any Debian 12."""
+        /lib and /usr/lib, /bin and /usr/bin … are the same place, as on an installed Debian."""
         path = path.removeprefix("/usr")
         for record in self.plan:
             for spelled in (path, "/usr" + path):

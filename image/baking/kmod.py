@@ -4,15 +4,16 @@ The dependencies come from the modules themselves (the section .modinfo that mod
 that no depmod is needed and a module of our own fits in.
 """
 
+import lzma
 import os
-import subprocess
 import tempfile
 
 from . import BakeError
+from .command import run
 
 # BTF only serves BPF tools. The signature goes with it: checking one costs more than loading the
 # module does, and nothing here enforces it (the kernel then says once that it is tainted).
-STRIP = ["objcopy", "--strip-debug", "--remove-section=.BTF", "--remove-section=.comment"]
+STRIP = ["--strip-debug", "--remove-section=.BTF", "--remove-section=.comment"]
 
 
 def _canonical(name):
@@ -42,10 +43,11 @@ def modinfo(data, name):
 
 
 class Modules:
-    """The modules under ROOT/lib/modules/VERSION, some of them replaced by files of our own."""
+    """The modules under ROOT/usr/lib/modules/VERSION, some of them replaced by files of our own."""
 
-    def __init__(self, root):
-        base = os.path.join(root, "lib/modules")
+    def __init__(self, root, tools):
+        self.tools = tools
+        base = os.path.join(root, "usr/lib/modules")
         versions = os.listdir(base) if os.path.isdir(base) else []
         if len(versions) != 1:
             raise BakeError(f"{base}: expected one kernel version, found {versions or 'none'}")
@@ -54,9 +56,9 @@ class Modules:
         self.paths, self.replaced = {}, {}
         for where, _, files in os.walk(self.base):
             for file in files:
-                if file.endswith(".ko"):
-                    full = os.path.join(where, file)
-                    self.paths[_canonical(file[:-3])] = os.path.relpath(full, self.base)
+                if file.endswith(".ko.xz"):
+                    full = os.path.join(where, file.removesuffix(".xz"))
+                    self.paths[_canonical(file.removesuffix(".ko.xz"))] = os.path.relpath(full, self.base)
         with open(os.path.join(self.base, "modules.builtin"), encoding="utf-8") as file:
             self.builtin_text = file.read()
         self.builtin = {_canonical(os.path.basename(line)[:-3]) for line in self.builtin_text.split()}
@@ -65,13 +67,13 @@ class Modules:
     def replace(self, name, path):
         self.replaced[_canonical(name)] = path
 
-    def source(self, name):
-        return self.replaced.get(name) or os.path.join(self.base, self.paths[name])
+    def read(self, name):
+        with open(self.replaced[name], "rb") if name in self.replaced else lzma.open(os.path.join(self.base, self.paths[name] + ".xz")) as file:
+            return file.read()
 
     def _info(self, name):
         if name not in self.info:
-            with open(self.source(name), "rb") as file:
-                self.info[name] = modinfo(file.read(), self.source(name))
+            self.info[name] = modinfo(self.read(name), name)
         return self.info[name]
 
     def depends(self, name):
@@ -109,8 +111,8 @@ class Modules:
 
     def stripped(self, name):
         """The bytes of a module without what is of no use at run time."""
-        with tempfile.NamedTemporaryFile(suffix=".ko") as out:
-            done = subprocess.run([*STRIP, self.source(name), out.name], capture_output=True, check=False)
-            if done.returncode:
-                raise BakeError(f"objcopy failed on {self.source(name)}: {done.stderr.decode().strip()}")
+        with tempfile.NamedTemporaryFile(suffix=f"-{name}.ko") as whole, tempfile.NamedTemporaryFile(suffix=".ko") as out:
+            whole.write(self.read(name))
+            whole.flush()
+            run([self.tools.path("/usr/bin/x86_64-linux-gnu-objcopy"), *STRIP, whole.name, out.name])
             return out.read()

@@ -6,7 +6,8 @@ import shutil
 import tempfile
 
 from . import BakeError
-from .debs import Debs, run
+from .command import run
+from .debs import Debs
 from .tools import Tools
 
 # It asks first where the server's files are, and writes down there that it has been through them.
@@ -18,7 +19,7 @@ printf 'datadir\\t%s/\\n' "${0%/*}"
 
 def upgrade_statements(cache: str, debs: Debs) -> bytes:
     root = Tools(cache, debs).root
-    program, libraries = f"{root}/usr/bin/mariadb-upgrade", f"{root}/usr/lib/x86_64-linux-gnu"
+    program, libraries = f"{root}/usr/bin/mariadb-upgrade.real", f"{root}/usr/lib/x86_64-linux-gnu"
     if not pathlib.Path(program).exists():
         raise BakeError("none of the role's packages has /usr/bin/mariadb-upgrade")
     with tempfile.TemporaryDirectory() as place:
@@ -33,4 +34,5 @@ def upgrade_statements(cache: str, debs: Debs) -> bytes:
     longest = max(told, key=len, default=b"")
     if b"ALTER TABLE" not in longest:
         raise BakeError(f"{program}: found no statements in what it told its client")
-    return longest
+    # The rest creates the schema `sys`, which no site can read and new servers lack too.
+    return longest.partition(b"CREATE DATABASE IF NOT EXISTS sys ")[0] + b"FLUSH PRIVILEGES;\n"

@@ -8,16 +8,19 @@ import contextlib
 import hashlib
 import io
 import os
+import posixpath
 import stat
 import tarfile
 import tempfile
 
+from .command import run
 from .cpio import Tree
-from .debs import run
+from .tools import Tools
 
 # Larger blocks take less room, and more time and memory for each page that is read.
 OPTIONS = ["-comp", "zstd", "-b", "64K"]
-KEPT = 4
+KEPT = 16
+PARTS = "/usr/lib/parts"  # src/machine/image.h
 
 
 def _tar(tree: Tree, top: str, mtime: int) -> bytes:
@@ -46,20 +49,34 @@ def _forget_old(where: str) -> None:
             os.unlink(path)
 
 
-def squashfs(tree: Tree, top: str, mtime: int, cache: str) -> bytes:
+def squashfs(tree: Tree, top: str, mtime: int, cache: str, tools: Tools) -> bytes:
     """The files below `top`."""
     tar = _tar(tree, top, mtime)
-    where = os.path.join(cache, "packed")
+    where = os.path.join(cache, "squashfs")
     os.makedirs(where, exist_ok=True)
-    path = os.path.join(where, hashlib.sha256(" ".join(OPTIONS).encode() + tar).hexdigest())
+    path = os.path.join(where, hashlib.sha256(" ".join([tools.key, *OPTIONS]).encode() + tar).hexdigest())
     with contextlib.suppress(FileNotFoundError), open(path, "rb") as kept:
         os.utime(path)
         return kept.read()
     with tempfile.TemporaryDirectory(dir=cache) as directory:
         made = os.path.join(directory, "usr")
-        run(["sqfstar", "-quiet", "-no-progress", *OPTIONS, "-mkfs-time", str(mtime), made], input=tar)
+        root = ["-root-mode", "755", "-root-uid", "0", "-root-gid", "0", "-root-time", str(mtime)]
+        run([tools.path("/usr/bin/sqfstar"), "-quiet", "-no-progress", *OPTIONS, *root, "-mkfs-time", str(mtime), made],
+            input=tar, env={"PATH": "/usr/bin:/bin"})
         with open(made, "rb") as file:
             data = file.read()
         os.replace(made, path)
     _forget_old(where)
     return data
+
+
+def split_off(tree: Tree, name: str, paths: set[str]) -> Tree:
+    """Moves these files of /usr into a tree of their own. Links take their place, to where a node mounts that part."""
+    part = Tree()
+    tree.directory(f"{PARTS}/{name}")
+    for path in paths:
+        mode, data, _ = tree.nodes[path]
+        if stat.S_ISREG(mode) and path.startswith("/usr/"):
+            part.file(path, data, stat.S_IMODE(mode))
+            tree.link(path, posixpath.relpath(f"{PARTS}/{name}{path.removeprefix('/usr')}", posixpath.dirname(path)))
+    return part

@@ -1,17 +1,34 @@
-"""PHP's extensions, as Debian packages them: a package has the libraries of its extensions and, for each, a
-file with the line that loads it. A comment there says when: "priority=15" is loaded before 20, the usual one.
+"""The PHP versions of the php image. Each has a file in image/php (image/roles/README.md describes it).
+
+A Debian package has the libraries of its extensions and, for each, a file with the line that loads it. A comment there says when:
+"priority=15" is loaded before 20, the usual one.
 """
 
 import difflib
 import glob
 import os
 import re
-from typing import Iterator, NamedTuple
+from typing import Iterator, NamedTuple, Sequence
 
-from . import BakeError
-from .debs import Debs, run
+from . import IMAGE, BakeError
+from .archive import Archive
+from .debs import Debs, package_list
+from .image import LIBRARIES, Image
 
 USUAL_PRIORITY = "20"
+# The sandbox of the pages refuses these, or they are for a terminal.
+LEFT_OUT = ("ffi", "readline", "shmop", "sysvmsg", "sysvsem", "sysvshm")
+
+
+class Version(NamedTuple):
+    number: str
+    release: int
+    packages: list[str]  # without the prefix
+    default: bool
+
+    @property
+    def prefix(self) -> str:
+        return f"php{self.number}-"
 
 
 class Extension(NamedTuple):
@@ -21,31 +38,25 @@ class Extension(NamedTuple):
     settings: bytes
 
 
-def version(packages: list[str]) -> str | None:
-    """Which PHP these packages have ("8.2"); None: none."""
-    found = [match[1] for match in (re.fullmatch(r"php(\d+\.\d+)-cgi", name) for name in packages) if match]
-    return found[0] if found else None
-
-
-def package(name: str, php: str) -> str:
-    """The package that has an extension, or a BakeError that names those with like names."""
-    prefix = f"php{php}-"
-    known = [line.removeprefix(prefix) for line in run(["apt-cache", "pkgnames", prefix]).decode().split()]
-    if name in known:
-        return prefix + name
-    near = difflib.get_close_matches(name, known, 3, 0.5)
-    hint = f"; did you mean {' or '.join(near)}?" if near else f" (apt-cache search {prefix} lists all)"
-    raise BakeError(f"--php {name}: Debian has no package {prefix}{name}{hint}")
+def versions() -> list[Version]:
+    """The oldest first."""
+    found = []
+    for path in glob.glob(os.path.join(glob.escape(IMAGE), "php", "*[0-9]")):
+        lines = package_list(path)
+        try:
+            found.append(Version(os.path.basename(path), int(lines["debian"][0]), lines["packages"], "default" in lines))
+        except (LookupError, ValueError):
+            raise BakeError(f"{path}: expected the lines \"debian NUMBER\" and \"packages NAME…\"") from None
+    return sorted(found, key=lambda version: [int(part) for part in version.number.split(".")])
 
 
 def _inis(root: str) -> list[str]:
     return sorted(glob.glob(f"{root}/usr/share/php*/*/*.ini") + glob.glob(f"{root}/etc/php/*/mods-available/*.ini"))
 
 
-def extensions(debs: Debs, php: str) -> Iterator[Extension]:
-    """All extensions of the packages for that version of PHP ("8.2")."""
-    for record in debs.plan or []:
-        if not record["Package"].startswith(f"php{php}-"):
+def _extensions(debs: Debs, version: Version) -> Iterator[Extension]:
+    for record in debs.plan:
+        if not record["Package"].startswith(version.prefix):
             continue
         root = debs.root(record)
         for path in _inis(root):
@@ -58,4 +69,45 @@ def extensions(debs: Debs, php: str) -> Iterator[Extension]:
             name = os.path.basename(path).removesuffix(".ini")
             priority = re.search(rb"^; *priority *= *(\d+)", settings, re.MULTILINE)
             place = priority[1].decode() if priority else USUAL_PRIORITY
-            yield Extension(name, libraries[0].removeprefix(root), f"/etc/php/{php}/cgi/conf.d/{place}-{name}.ini", settings)
+            yield Extension(name, libraries[0].removeprefix(root), f"/etc/php/{version.number}/cgi/conf.d/{place}-{name}.ini", settings)
+
+
+def add(image: Image, version: Version, more: Sequence[str] = ()) -> None:
+    """Adds one version as a part of the image, with `more` packages of extensions."""
+    number, where = version.number, f"image/php/{version.number}"
+    packages = [version.prefix + name for name in (*version.packages, *more)]
+    debs = image.debs.other("+".join([f"php{number}", *more]), packages, version.release, keep=[version.prefix])
+    with image.taking_from(debs), image.part(f"php{number}"):
+        for program in ("php", "php-cgi"):
+            image.program(f"/usr/bin/{program}{number}", where)
+            image.tree.link(f"/usr/lib/php/{number}/bin/{program}", f"/usr/bin/{program}{number}")  # first in a site's PATH
+            if version.default:
+                image.tree.link(f"/usr/bin/{program}", program + number)
+        image.whole_tree(f"{LIBRARIES}/gconv", (), where)  # the character sets of iconv
+        before = set(image.used)
+        for extension in _extensions(debs, version):
+            if extension.name not in LEFT_OUT:
+                image.tree.file(extension.ini, extension.settings)
+                image.program(extension.library, extension.ini)
+        new = {package.name for package in image.used - before}
+        for record in debs.plan:
+            if record["Package"] in new:
+                image.plugins(record)
+    image.host_files(os.path.join(IMAGE, "php.ini"), f"/etc/php/{number}/cgi/php.ini")
+
+
+def add_all(image: Image, wanted: list[str]) -> None:
+    """Adds all versions. Each gets those of the `wanted` extensions that Debian has for it."""
+    known = {version.number: [name.removeprefix(version.prefix) for name in Archive(image.debs.cache, version.release).names(version.prefix)]
+             for version in versions() if wanted}
+    everything = sorted({name for names in known.values() for name in names})
+    for name in wanted:
+        lacking = [f"php{number}-{name}" for number, names in known.items() if name not in names]
+        message = f"--php {name}: Debian has no package {' or '.join(lacking)}"
+        if name not in everything:
+            near = difflib.get_close_matches(name, everything, 3, 0.5)
+            raise BakeError(message + (f"; did you mean {' or '.join(near)}?" if near else ""))
+        if lacking:
+            image.debs.say(f"warning: {message}; only the other PHP versions get this extension")
+    for version in versions():
+        add(image, version, sorted({name for name in wanted if name in known[version.number]}))

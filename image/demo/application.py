@@ -15,7 +15,6 @@ import re
 import secrets
 import shlex
 import shutil
-import subprocess
 import sys
 import urllib.parse
 from collections.abc import Callable, Iterator
@@ -24,7 +23,7 @@ from state import DemoError
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(TOP, "image"))
-from baking import BakeError, FetchError  # noqa: E402
+from baking import BakeError  # noqa: E402
 from baking.debs import Debs  # noqa: E402
 
 KNOWN = os.path.join(TOP, "image", "demo", "apps")
@@ -188,14 +187,7 @@ class Layout:
 def fetched(name: str, packages: list[str], say: Say) -> Debs:
     cache = os.environ.get("CACHE") or os.path.join(TOP, ".cache")
     os.makedirs(cache, exist_ok=True)
-    try:
-        return Debs(cache, f"app-{name}", packages, libraries=False, say=say)
-    except FetchError:
-        # The packages named in an old index may be gone from the mirror; a new machine has no index.
-        say("fetching apt's index of packages")
-        subprocess.run(["bash", "-c", '. "$TOP/image/packages.sh" && as_root apt-get -qq update'], check=False,
-                       env={**os.environ, "TOP": TOP}, stdin=subprocess.DEVNULL)
-        return Debs(cache, f"app-{name}", packages, libraries=False, say=say)
+    return Debs(cache, f"app-{name}", packages, libraries=False, say=say)
 
 
 def share_name(file: str) -> str:

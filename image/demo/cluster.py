@@ -15,6 +15,7 @@ import tempfile
 import application
 import host
 from application import Share
+from baking import php
 from machine import Machine
 from state import DemoError
 
@@ -36,6 +37,7 @@ OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluste
 SPARE = "web2"  # with --cold-spare
 DATABASE = "database = yes"  # of a share
 VOTERS = ("data1", "data2", "php1", "php2", "web1")
+OLD_PHP_SITE = "b.example"  # runs the oldest PHP, and all other sites the newest
 SITE_IN_IMAGE = "/usr/share/supervisor/site"
 HTTPS_ABOVE, SSH_ABOVE = 363, -58  # the other ports are so far above that of the site: 8443, 8022; 8080
 DATA_MIB, CACHE_MIB = 128, 64
@@ -64,11 +66,12 @@ def wants_database(sites):
     return any(DATABASE in share.lines for share in sites)
 
 
-def cluster_file(keys, sites):
+def cluster_file(keys, sites, php_version=None):
     """The text of cluster.conf; keys: node name -> public key, the host's as well if it is a member."""
     lines = ["cluster = demo", f"voters = {' '.join(VOTERS)}"]
     lines += ["strict-reads = yes"] if STRICT_READS else []
     lines += ["database = db"] if wants_database(sites) else []
+    lines += [f"php-version = {php_version}"] if php_version and "php-version" not in OPTIONS else []
     lines += OPTIONS.splitlines()
     for name, (role, number) in NODES.items():
         lines += ["", f"[node {name}]", f"role = {role}", f"address = {NETWORK}.{number}/24", f"key = {keys[name]}"]
@@ -96,12 +99,13 @@ class Cluster:
     """Everything that `up` needs, made when it is missing."""
 
     def __init__(self, state, build, site, images, cold_spare=False, app=None, database=False):
-        """`site`: a directory of shares; `app`: an application, the last share. Without any of them: the demo's own site.
+        """`site`: a directory of shares; `app`: an application, one more share. Without any of them: the demo's own site.
         `database`: each share has one."""
         self.state, self.build = state, build
         self.site = os.path.abspath(site or SITE) if site or not app else None
         self.app = application.place(app) if app else None
         self.shares = []  # known when prepared
+        self.app_share = None
         self.cold_spare = cold_spare
         self.database = database
         self.given_images = images
@@ -120,9 +124,9 @@ class Cluster:
         if role == "data" and self.database:
             machine.memory_mib += 64  # for the server's program, and its tables
         if role == "php" and self.app:
-            machine.memory_mib *= 2  # for what its pages need, and for what the kernel knows of thousands of files
+            machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
-            machine.memory_mib += 32  # two sites get 60 MiB each
+            machine.memory_mib += 96  # two PHP versions, and two sites with 60 MiB each
         return machine
 
     def spare(self):
@@ -146,11 +150,18 @@ class Cluster:
     def prepare(self, say):
         self.shares = shares(self.site) if self.site else []
         if self.app:
-            self.shares.append(application.share_of(self.app, self.build, say))
+            self.app_share = application.share_of(self.app, self.build, say)
+            self.shares.append(self.app_share)
+        if self._names_php_versions():
+            if not self.site and self.app_share.name != OLD_PHP_SITE:
+                self.shares.append(Share(OLD_PHP_SITE, os.path.join(SITE, OLD_PHP_SITE)))
+            line = f"php-version = {php.versions()[0].number}"
+            self.shares = [dataclasses.replace(share, lines=(*share.lines, line)) if share.name == OLD_PHP_SITE and share != self.app_share else share
+                           for share in self.shares]
         if self.database:
             self.shares = [dataclasses.replace(share, lines=tuple(dict.fromkeys((*share.lines, DATABASE)))) for share in self.shares]
         self._write_config()
-        self._make_disks(application.size_mib(self.shares[-1].folder) if self.app else 0)
+        self._make_disks(application.size_mib(self.app_share.folder) if self.app else 0)
         for role in ROLES:
             if not self.given_images:
                 self._bake(role, say)
@@ -158,6 +169,14 @@ class Cluster:
                 path = os.path.join(self.image(role), name)
                 if not os.path.isfile(path):
                     raise DemoError(f"no image of role {role}: {path} is missing")
+
+    def _names_php_versions(self):
+        """A cluster that was made without the key keeps its file, and its sites keep their version."""
+        try:
+            with open(os.path.join(self.state.cluster, "cluster.conf"), encoding="ascii") as file:
+                return "php-version" in file.read()
+        except FileNotFoundError:
+            return True
 
     def _make_disks(self, app_mib):
         """Sparse files. A large application gets larger ones: it is to have room to grow."""
@@ -175,22 +194,22 @@ class Cluster:
     def set_up(self, port, say):
         """Has a new application make itself its first user, by its own installer."""
         done = os.path.join(self.state.cluster, "installed")
-        if self.app and self.shares[-1].installer and not os.path.exists(done):
-            say(f"installing {self.shares[-1].name}")
-            application.install(self.shares[-1].installer, port, self._host(port), self._password())
+        if self.app and self.app_share.installer and not os.path.exists(done):
+            say(f"installing {self.app_share.name}")
+            application.install(self.app_share.installer, port, self._host(port), self._password())
             with open(done, "w", encoding="ascii"):
                 pass
 
     def _host(self, port):
         """What a browser calls the application: a site that has no name of its own there is the first one."""
-        return f"127.0.0.1:{port}" if len(self.shares) == 1 else self.shares[-1].name
+        return f"127.0.0.1:{port}" if not self.site else self.app_share.name
 
     def _password(self):
         return application.password(os.path.join(self.state.cluster, "password"))
 
     def credentials(self):
         """Lines that tell how to log in."""
-        if self.app and self.shares[-1].installer:
+        if self.app and self.app_share.installer:
             return [f"name: {application.USER}", f"password: {self._password()}"]
         return []
 
@@ -226,7 +245,7 @@ class Cluster:
             return file.read()
 
     def _write_config(self):
-        text = cluster_file(self._keys(), self.shares)
+        text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None)
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():
@@ -271,7 +290,7 @@ class Cluster:
         for path, directories, names in os.walk(os.path.join(TOP, "image")):
             directories[:] = sorted(d for d in directories if d not in ("demo", "__pycache__"))
             files += [os.path.join(path, name) for name in sorted(names)]
-        for top in filter(None, (self.site, self.app and self.shares[-1].folder)) if role == "data" else ():
+        for top in filter(None, (self.site or SITE, self.app and self.app_share.folder)) if role == "data" else ():
             for path, directories, names in os.walk(top):
                 directories.sort()
                 files += [os.path.join(path, name) for name in sorted(names) if os.path.isfile(os.path.join(path, name))]
@@ -297,10 +316,10 @@ class Cluster:
         command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--out", directory]
         if role == "data" and wants_database(self.shares):
             command += ["--with", "mariadb"]
-        if role == "data" and self.site:
-            command += ["--add", f"{self.site}:{SITE_IN_IMAGE}"]
+        if role == "data":
+            command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}"]
         if role == "data" and self.app:
-            command += ["--add", f"{self.shares[-1].folder}:{SITE_IN_IMAGE}/{self.shares[-1].name}"]
+            command += ["--add", f"{self.app_share.folder}:{SITE_IN_IMAGE}/{self.app_share.name}"]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               check=False)
         if done.returncode != 0:

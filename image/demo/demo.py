@@ -278,8 +278,8 @@ class Demo:
         try:
             connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=FIRST_PAGE_SECONDS if self.cluster.app else SITE_SECONDS)
             # An application beside other sites is the last to be copied and served.
-            beside = self.cluster.app and len(self.cluster.shares) > 1
-            connection.request("GET", "/", headers={"Host": self.cluster.shares[-1].name} if beside else {})
+            beside = self.cluster.app and self.cluster.site
+            connection.request("GET", "/", headers={"Host": self.cluster.app_share.name} if beside else {})
             answer = connection.getresponse()
             answer.read()
             return answer.status, answer.reason

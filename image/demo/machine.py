@@ -19,6 +19,7 @@ MEMORY_MIB = 256
 # emulated machine two interrupts: so they are jumbo frames.
 MTU = 9000
 CTL_PORTS = 3
+ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 GUEST_LOGS = ("console", "qemu")
 
 
@@ -197,11 +198,14 @@ def unpacked_kernel(path, directory):
     try:
         offset, length = struct.unpack_from("<II", image, 0x248)
         start = ((image[0x1F1] or 4) + 1) * 512 + offset
-        unpacker = lzma.LZMADecompressor(lzma.FORMAT_XZ)
-        kernel = unpacker.decompress(image[start:start + length])
-    except (struct.error, lzma.LZMAError):
+        payload = image[start:start + length - 4]  # the unpacked size follows
+        if payload.startswith(ZSTD_MAGIC):
+            kernel = subprocess.run(["zstd", "-dc"], input=payload, capture_output=True, check=True).stdout
+        else:
+            kernel = lzma.decompress(payload, lzma.FORMAT_XZ)
+    except (struct.error, lzma.LZMAError, OSError, subprocess.CalledProcessError):
         return path
-    if not unpacker.eof or not kernel.startswith(b"\x7fELF"):
+    if not kernel.startswith(b"\x7fELF"):
         return path
     with open(target + ".new", "wb") as file:
         file.write(kernel)

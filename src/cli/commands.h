@@ -20,7 +20,7 @@ int cmd_reload(int argc, char **argv);
 int cmd_scale(int argc, char **argv);
 int cmd_shut_down(int argc, char **argv); /* poweroff, reboot, halt */
 int cmd_status(int argc, char **argv);
-int cmd_tool(int argc, char **argv); /* demo, image */
+int cmd_tool(int argc, char **argv); /* demo, image, updates */
 int cmd_timers(int argc, char **argv);
 int cmd_why(int argc, char **argv);
 

@@ -60,6 +60,7 @@ static const struct verb last_verbs[] = {
 	 "rate the sandboxes of the services"},
 	{"keygen", cmd_keygen, "", "generate a key pair for a node"},
 	{"image", cmd_tool, "--profile=ROLE --out=DIR", "build the VM image of a role"},
+	{"updates", cmd_tool, "DIR...", "list the security updates that images lack"},
 	{"demo", cmd_tool, "[VERB...]", "run a cluster of six VMs on this machine"},
 	{"completion", cmd_completion, "bash|zsh|fish", "print a shell completion script"},
 	{"version", cmd_version, "", "print the version"},

@@ -16,6 +16,7 @@ def unpack(initrd, where):
     # Without /dev: making a device node needs root, which this must not.
     for archive in archives(initrd):
         subprocess.run(["cpio", "-idmu", "--quiet", "--no-absolute-filenames", "--nonmatching", "dev/*"], input=archive, cwd=where, check=True)
-    if os.path.exists(where / "image/usr"):
-        words = ["unsquashfs", "-quiet", "-no-progress", "-force", "-dest", where / "usr", where / "image/usr"]
-        subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
+    packed = {where / "image/usr": "usr", **{part: f"usr/lib/parts/{part.name}" for part in where.glob("image/parts/*")}}
+    for source, place in packed.items():
+        if os.path.exists(source):
+            subprocess.run(["unsquashfs", "-quiet", "-no-progress", "-force", "-dest", where / place, source], check=True, stdout=subprocess.DEVNULL)
