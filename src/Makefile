@@ -17,7 +17,7 @@ OUT := $(BUILD)/$(VARIANT)
 SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c))
 GENERATED := $(BUILD)/embedded.c $(BUILD)/version.c
 EMBEDDED := $(sort $(wildcard services/*/*.service) $(wildcard profiles/*.profile) \
-	$(wildcard services/*/*.in))
+	$(wildcard services/*/*.in) $(wildcard image/php/*[0-9]))
 
 OBJECTS := $(SOURCES:%.c=$(OUT)/%.o) $(GENERATED:$(BUILD)/%.c=$(OUT)/generated/%.o)
 LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))

@@ -23,7 +23,7 @@ struct cron {
 /* False when something was reported. Words live in the arena. */
 bool cron_parse(struct arena *arena, const struct place *place, const char *text, struct cron *out);
 bool cron_is_due(const struct cron *cron, const struct tm *at);
-/* Whether its first word names PHP, with any path and version: "/usr/bin/php8.2". */
+/* Whether its first word names PHP, with any path and version: "/usr/bin/phpX.Y". */
 bool cron_runs_php(const struct cron *cron);
 
 #endif

@@ -16,12 +16,15 @@ static const struct worker workers[] = {
 	{"warm-up", warm_up_worker},
 	{"cron", cron_worker},
 	{"site-limits", site_limits_worker},
+	{"php-versions", php_versions_worker},
 	{0},
 };
 
 const struct feature php_cgi_feature = {
+	.keys[KEYS_TOP] = {php_top_keys, sizeof(struct php_cluster)},
 	.keys[KEYS_SITE] = {php_keys, sizeof(struct php_site), &defaults},
 	.resolve = php_resolve,
+	.warn = php_warn,
 	.variables = php_variables,
 	.verbs = verbs,
 	.workers = workers,

@@ -61,15 +61,21 @@ static bool check_setting(const struct php_site *entry, const struct place *plac
 
 static bool set_php(struct parser *parser, const struct place *place, const char *value)
 {
+	struct php_site *php = php_site(parser_site(parser));
 	struct words words;
 
+	if (!php->ini_line)
+		php->ini_line = arena_alloc(parser->arena, SETTINGS_MAX * sizeof(*php->ini_line));
+	if (!php->ini_line)
+		return place_wrong(place, "out of memory");
 	if (!words_split(parser->arena, place, value, &words))
 		return false;
-	for (size_t i = 0; i < words.count; i++)
-		if (!check_setting(php_site(parser_site(parser)), place, words.word[i]) ||
-		    !cluster_add_word(parser, place, &php_site(parser_site(parser))->ini,
-				      words.word[i]))
+	for (size_t i = 0; i < words.count; i++) {
+		if (!check_setting(php, place, words.word[i]) ||
+		    !cluster_add_word(parser, place, &php->ini, words.word[i]))
 			return false;
+		php->ini_line[php->ini.count - 1] = place->line;
+	}
 	return true;
 }
 
@@ -107,6 +113,8 @@ static bool set_cron(struct parser *parser, const struct place *place, const cha
 
 #define AT(member) offsetof(struct php_site, member)
 const struct key php_keys[] = {
+	{"php-version", "as at the top", "PHP version of the site's pages and tasks",
+	 .set = php_set_site_version},
 	{"programs", "`none`",
 	 "programs of the php image, or directories of programs, that the site may run",
 	 .at = AT(programs), .each = value_path, .none = "none"},
@@ -166,9 +174,27 @@ static void check_tasks_of(struct parser *parser, const struct cluster_share *si
 				       "php, or a program that the key programs allows");
 }
 
+/* The version may be set below the settings. */
+static void check_settings_of(struct parser *parser, const struct cluster_share *site)
+{
+	const struct php_version *version = php_version_of(parser->cluster, site);
+	const struct php_site *php = php_site(site);
+	char name[SETTING_BYTES];
+
+	for (size_t i = 0; i < php->ini.count; i++) {
+		const struct place place = {parser->report, parser->file, php->ini_line[i], "php"};
+		const char *word = php->ini.word[i];
+		snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
+		if (!php_setting_fits(name, version))
+			place_expected(&place, name, "a setting that PHP %s has", version->number);
+	}
+}
+
 void php_resolve(struct parser *parser)
 {
-	for (size_t i = 0; i < parser->cluster->share_count; i++)
+	for (size_t i = 0; i < parser->cluster->share_count; i++) {
+		check_settings_of(parser, &parser->cluster->share[i]);
 		check_tasks_of(parser, &parser->cluster->share[i],
 			       parser->entry_line[SECTION_SHARE][i]);
+	}
 }

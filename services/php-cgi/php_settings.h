@@ -4,8 +4,12 @@
 
 #include <stdbool.h>
 
+#include "services/php-cgi/version.h"
+
 /* Whether PHP has it, or may have it by an extension that is not known here. If not, *hint is what
  * may be meant, or NULL. */
 bool php_setting_known(const char *name, const char **hint);
+/* Whether this version has a setting that is known. */
+bool php_setting_fits(const char *name, const struct php_version *version);
 
 #endif

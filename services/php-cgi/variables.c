@@ -28,14 +28,31 @@ static bool read_workers(struct expansion *e)
 						  e->cluster->share_count));
 }
 
+/* workers_total_memory() allows for one version. */
+static uint64_t memory_without_further_versions(const struct cluster *cluster)
+{
+	uint64_t bytes = machine_memory() + VERSION_BYTES;
+
+	for (size_t i = 0; php_version_at(i) && bytes > VERSION_BYTES; i++)
+		if (php_version_sites(cluster, php_version_at(i)) > 0)
+			bytes -= VERSION_BYTES;
+	return bytes;
+}
+
+static bool read_version(struct expansion *e)
+{
+	return variable_add(e, php_version_of(e->cluster, e->site)->number);
+}
+
 static bool read_total_memory(struct expansion *e)
 {
 	const struct php_site *php = php_site(e->site);
 
 	if (php->total_memory_bytes)
 		return variable_add_number(e, php->total_memory_bytes);
-	return variable_add_number(e, workers_total_memory(machine_memory(), php->memory_bytes,
-							   e->cluster->share_count));
+	return variable_add_number(
+		e, workers_total_memory(memory_without_further_versions(e->cluster),
+					php->memory_bytes, e->cluster->share_count));
 }
 
 static bool read_cpu(struct expansion *e)
@@ -94,6 +111,7 @@ const struct variable php_variables[] = {
 	{"share.post", OF_SITE, FORM_VALUE, .read = read_post},
 	{"share.post-kib", OF_SITE, FORM_VALUE, .read = read_post_kib},
 	{"share.php", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, ini)},
+	{"share.php-version", OF_SITE, FORM_VALUE, .read = read_version},
 	{"share.cron", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, cron)},
 	{"share.warm-up", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, warm_up)},
 	{0},

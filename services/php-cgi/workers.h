@@ -19,6 +19,7 @@
 /* `memory_bytes` and `processors` of the machine, which serves `sites`, at least one. */
 uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites);
 
+#define VERSION_BYTES	    (48ULL << 20)  /* the files of one PHP version, compressed */
 #define PAGE_MEMORY_DEFAULT (128ULL << 20) /* of the key `memory` */
 
 /*

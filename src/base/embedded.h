@@ -1,5 +1,5 @@
-/* The defaults compiled into the binary: every services/NAME/NAME.service, profiles/NAME.profile
- * and services/NAME/FILE.in. */
+/* The defaults compiled into the binary: every services/NAME/NAME.service, profiles/NAME.profile,
+ * services/NAME/FILE.in and image/php/VERSION. */
 #ifndef SUPERVISOR_BASE_EMBEDDED_H
 #define SUPERVISOR_BASE_EMBEDDED_H
 

@@ -1,7 +1,9 @@
 #include "src/machine/image.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/loop.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -17,7 +19,7 @@
 
 #define USR	    "/image/usr"
 #define MEMORY	    "/image/memory"
-#define LOOP	    "/dev/loop0"
+#define PARTS	    "/image/parts"
 #define BLOCK_BYTES 4096 /* a page, to which the file is padded */
 
 size_t image_machine_mib(const char *zoneinfo, size_t page_bytes)
@@ -74,6 +76,41 @@ static int attach(const char *device, const char *path)
 	return loop;
 }
 
+/* The loop module starts with eight devices. */
+static int mount_packed(const char *path, unsigned number, const char *where)
+{
+	char device[32];
+
+	snprintf(device, sizeof(device), "/dev/loop%u", number);
+	const int loop = attach(device, path);
+	if (loop < 0) {
+		log_warn("%s as %s", path, device);
+		return -1;
+	}
+	const int result = mount(device, where, "squashfs", MS_RDONLY | MS_NODEV | MS_NOSUID, NULL);
+	if (result < 0)
+		log_warn("mount %s on %s", path, where);
+	close(loop);
+	return result;
+}
+
+static void mount_parts(void)
+{
+	char path[PATH_MAX], where[PATH_MAX];
+	DIR *parts = opendir(PARTS);
+	unsigned number = 1;
+
+	if (!parts)
+		return;
+	for (const struct dirent *part = NULL; (part = readdir(parts));) {
+		snprintf(path, sizeof(path), PARTS "/%s", part->d_name);
+		snprintf(where, sizeof(where), IMAGE_PARTS "/%s", part->d_name);
+		if (part->d_name[0] != '.' && mount_packed(path, number++, where) == 0)
+			unlink(path);
+	}
+	closedir(parts);
+}
+
 void image_open(void)
 {
 	judge_memory();
@@ -82,12 +119,6 @@ void image_open(void)
 	/* Each says what went wrong. */
 	if (modules_load("loop") < 0 || modules_load("squashfs") < 0)
 		return;
-	int loop = attach(LOOP, USR);
-	if (loop < 0) {
-		log_warn("%s as %s", USR, LOOP);
-		return;
-	}
-	if (mount(LOOP, "/usr", "squashfs", MS_RDONLY | MS_NODEV | MS_NOSUID, NULL) < 0)
-		log_warn("mount %s on /usr", USR);
-	close(loop);
+	if (mount_packed(USR, 0, "/usr") == 0)
+		mount_parts();
 }

@@ -3,14 +3,18 @@
  *
  *   usr       the files below /usr, a squashfs: mounted there, so that they stay compressed in
  *             memory until somebody reads them
+ *   parts/N   more files of /usr, a squashfs each: mounted at IMAGE_PARTS/N, to which /usr has
+ *             links. Only its loop device keeps a part, so a service can move it out of memory
  *   memory    how many MiB a machine needs for this image
  *
- * Neither has to be there.
+ * None has to be there.
  */
 #ifndef SUPERVISOR_MACHINE_IMAGE_H
 #define SUPERVISOR_MACHINE_IMAGE_H
 
 #include <stddef.h>
+
+#define IMAGE_PARTS "/usr/lib/parts"
 
 /* Once, when /dev, /proc and /sys are mounted, and before any file below /usr is used. Says what is
  * wrong, first of all that the machine is too small. */

@@ -64,6 +64,7 @@ static void none_is_missing(void **state)
 	glob("services/*/*.service", 0, NULL, &found);
 	glob("services/*/*.in", GLOB_APPEND, NULL, &found);
 	glob("profiles/*.profile", GLOB_APPEND, NULL, &found);
+	glob("image/php/*", GLOB_APPEND, NULL, &found);
 	assert_int_equal(found.gl_pathc, embedded_file_count);
 	globfree(&found);
 }
