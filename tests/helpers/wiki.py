@@ -6,6 +6,7 @@ import re
 import struct
 import sys
 import tarfile
+import urllib.parse
 import zlib
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
@@ -40,11 +41,10 @@ def picture(size=96):
 class Writer(Browser):
     """With the name and the password that he gives the installer."""
 
-    def install(self):
-        done = self.submit("install.php", "d[title]", {
-            "d[title]": "Orders", "d[superuser]": "writer", "d[fullname]": "A Writer", "d[email]": "writer@example.org",
-            "d[password]": "a secret", "d[confirm]": "a secret", "submit": ""})
-        assert "finished successfully" in done, done
+    def install(self, password="a secret"):
+        form = urllib.parse.urlencode({"user": "writer", "name": "A Writer", "password": password})
+        done = self.ask("index.php?install", form.encode(), "application/x-www-form-urlencoded")
+        assert done == (200, b"The wiki is installed."), done
 
     def log_in(self):
         assert "A Writer" in self.submit("doku.php?do=login&id=start", "p", {"u": "writer", "p": "a secret"})

@@ -7,11 +7,10 @@ sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 import pytest  # noqa: E402
 from network import Inside  # noqa: E402
 from supervised import SANITIZED  # noqa: E402
-from test_sandbox import needs_web, pytestmark, site  # noqa: E402, F401
+from test_sandbox import pytestmark, site  # noqa: E402, F401
 from wiki import Writer, folder, picture  # noqa: E402
 
 
-@needs_web
 @pytest.mark.skipif(SANITIZED, reason="about the cages; once is enough")
 def test_a_wiki_is_installed_and_written_through_its_own_pages():
     made = site({})
@@ -23,6 +22,7 @@ def test_a_wiki_is_installed_and_written_through_its_own_pages():
         with Inside(f"/proc/{s.main_pid()}/ns/net"):
             writer, content = Writer("http://127.0.0.1/", 60), picture()
             writer.install()
+            writer.install("a second installation changes nothing")
             writer.log_in()
             writer.upload("order.png", content)
             writer.write("order", "====== Order ======\nTwelve boxes {{:order.png|The boxes}}")
