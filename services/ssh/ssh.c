@@ -1,6 +1,7 @@
 /*
  * SSH on a php node: for each connection an sshd of its own (`sshd -i`), so that nothing runs while
- * nobody is there, and each finds the keys as they are now.
+ * nobody is there, and each finds the keys as they are now. Such an sshd keeps no
+ * PerSourcePenalties, which would hit all clients of a web node together.
  *
  *   supervisor worker ssh SSHD CONFIG
  *

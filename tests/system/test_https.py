@@ -164,6 +164,8 @@ def test_each_site_is_there_by_https_with_a_certificate_of_its_own():
                 assert (browser.version(), browser.selected_alpn_protocol()) == ("TLSv1.3", "h2")
             with connect("a.example", ssl.TLSVersion.TLSv1_2, "fd00::1") as browser:
                 assert browser.version() == "TLSv1.2"
+            assert s.in_network("curl", "-sk", "--noproxy", "*", "-w", " by %{http_version}", "--resolve", "b.example:443:127.0.0.1",
+                                "https://b.example/file.txt").stdout == "static B by 2"
             assert names("a.example") == names("unknown.example") == ["a.example", "www.a.example"]
             wait_for("the names that came later", lambda: names("b.example") == ["b.example", "www.b.example", "shop.example", "*.shop.example"])
             assert names("any.shop.example") == names("b.example")

@@ -224,7 +224,7 @@ def test_a_page_cannot_spawn_a_shell_nor_look_around(version):
         'shell_exec' => fn() => shell_exec('id'),
         'exec' => fn() => exec('id'),
         'popen' => fn() => popen('id', 'r'),
-        'proc_open' => fn() => proc_close(proc_open(['/bin/id'], [], $pipes)) === 0,
+        'proc_open' => fn() => ($process = proc_open(['/bin/id'], [], $pipes)) && proc_close($process) === 0,
         'mail' => fn() => mail('a@b', 'c', 'd'),
         'kill' => fn() => posix_kill(1, 0),
         'setuid' => fn() => posix_setuid(0),

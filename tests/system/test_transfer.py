@@ -289,3 +289,29 @@ def test_a_cut_upload_does_not_shorten_the_older_file(site, tmp_path):
     assert shell(s, f"cmp {older} {SHARE}/big 2>&1") == ""
     assert s.sftp("bob", f"put {s.place}/large big").returncode == 0
     assert shell(s, f"cmp {s.place}/large {SHARE}/big 2>&1") == ""
+
+
+@needs_ssh
+def test_rsync_follows_the_links_of_a_deployment(site, tmp_path):
+    """rsync 3.5 guards against links in paths, and the sandbox gives it no openat2(2)."""
+    s, top = site, "b.example@127.0.0.1:deployed"
+    make_tree(tmp_path / "all/releases/1", "first")
+    (tmp_path / "all/current").symlink_to("releases/1")
+    second = make_tree(tmp_path / "second", "the second")
+    make_tree(tmp_path / "third/current", "and then the third")
+    for words in ((f"{tmp_path}/all/", top), (second, f"{top}/current/"), ("--link-dest=../../current", second, f"{top}/releases/2")):
+        sent = s.rsync("bob", "-a", *words)
+        assert (sent.returncode, sent.stderr) == (0, ""), words
+    assert shell(s, f"stat -c %h {SHARE}/deployed/releases/2/index.php") == "2\n"
+    for words in (("--keep-dirlinks", f"{tmp_path}/third/", top), (f"{top}/current/", f"{tmp_path}/fetched")):
+        sent = s.rsync("bob", "-a", *words)
+        assert (sent.returncode, sent.stderr) == (0, ""), words
+    assert shell(s, f"cat {SHARE}/deployed/releases/1/index.php {tmp_path}/fetched/index.php") == "and then the third of index.php\n" * 2
+
+
+@needs_ssh
+def test_failed_logins_lock_nobody_out(site):
+    """All clients come from a web node's address. A listening sshd would block that address (PerSourcePenalties)."""
+    for _ in range(8):
+        assert "Permission denied" in site.ssh("bob", "a.example").stderr
+    assert site.sftp("bob", "pwd").returncode == 0

@@ -32,6 +32,7 @@ closed = /closed /deep/er *.sql composer.json /exports/*.csv /logs/**/today
 no-php = /uploads
 password = /members /.members
 password = /board /.board
+redirect = /sale /offers 302
 [share c.example]
 address = nfs
 port = {port_c}
@@ -292,6 +293,8 @@ def test_an_operators_copy_of_a_released_file_works_and_is_safe(own):
         assert site.tell("/any/page")["script"] == site.tell("/")["script"] == "index.php"
         assert site.ask("/current").getheader("Location") == "/current/"
         assert site.ask("/theirs.txt").status == 403
+        moved = site.ask("/sale", method="POST", body="a=b")
+        assert (moved.status, moved.getheader("Location")) == (302, "/offers")
         for path in ("/.env/%E4", "/closed/plain.txt/%E4", "/members/page.php/%E4", "/uploads/page.php/%E4", "/wp-config.php.bak"):
             assert site.enter(path).status in (400, 401, 403), path
         assert site.ask("/.well-known/acme-challenge/x?p=7", "c.example").status == 404
