@@ -9,13 +9,17 @@
 
 #include "src/config/config.h"
 
-/* include/uapi/linux/landlock.h of Linux 6.10; the headers here may be older. */
+/* include/uapi/linux/landlock.h of Linux 6.12; the headers here may be older. */
 enum {
 	CREATE_RULESET = 444,
 	ADD_RULE = 445,
 	RESTRICT_SELF = 446,
 	RULE_PATH_BENEATH = 1,
 	VERSION = 1,
+};
+
+struct ruleset {
+	uint64_t files, network, scopes;
 };
 
 struct path_beneath {
@@ -37,14 +41,22 @@ struct path_beneath {
 #define OF_A_FILE    (FILE_EXECUTE | FILE_WRITE | FILE_READ | FILE_CUT | FILE_IOCTL)
 #define TO_WRITE     ((FILE_ALL & ~MAKE_DEVICES & ~FILE_EXECUTE) | FILE_REFER | FILE_CUT | FILE_IOCTL)
 
-/* Every right that this kernel knows is handled: what no rule allows is forbidden. */
-static int create_rules(uint64_t *handled)
+#define TCP_BIND     0x1ULL /* ABI 4 */
+#define TCP_CONNECT  0x2ULL
+#define SCOPE_SIGNAL 0x2ULL /* ABI 6: signals to processes outside of the rules */
+#define ANY_FILE     (FILE_ALL | FILE_REFER | FILE_CUT | FILE_IOCTL)
+
+/* What no rule allows of `wanted` is forbidden, as far as this kernel knows it. */
+static int create_rules(struct ruleset wanted, uint64_t *handled)
 {
 	const int abi = (int)syscall(CREATE_RULESET, NULL, 0, VERSION);
 
-	*handled = FILE_ALL | (abi >= 2 ? FILE_REFER : 0) | (abi >= 3 ? FILE_CUT : 0) |
-		   (abi >= 5 ? FILE_IOCTL : 0);
-	return abi < 0 ? -1 : (int)syscall(CREATE_RULESET, handled, sizeof(*handled), 0);
+	wanted.files &= FILE_ALL | (abi >= 2 ? FILE_REFER : 0) | (abi >= 3 ? FILE_CUT : 0) |
+			(abi >= 5 ? FILE_IOCTL : 0);
+	wanted.network = abi >= 4 ? wanted.network : 0;
+	wanted.scopes = abi >= 6 ? wanted.scopes : 0;
+	*handled = wanted.files;
+	return abi < 0 ? -1 : (int)syscall(CREATE_RULESET, &wanted, sizeof(wanted), 0);
 }
 
 static int allow_file(int rules, uint64_t handled, uint64_t access, int fd)
@@ -113,7 +125,7 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 {
 	const uint64_t program = FILE_EXECUTE | FILE_READ;
 	uint64_t handled;
-	const int rules = create_rules(&handled);
+	const int rules = create_rules((struct ruleset){.files = ANY_FILE}, &handled);
 
 	if (rules < 0)
 		return -1;
@@ -131,11 +143,10 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 
 int landlock_read_only(void)
 {
-	const uint64_t reads = FILE_EXECUTE | FILE_READ | FILE_LIST;
-	const int abi = (int)syscall(CREATE_RULESET, NULL, 0, VERSION);
-	const uint64_t handled =
-		(FILE_ALL & ~reads) | (abi >= 2 ? FILE_REFER : 0) | (abi >= 3 ? FILE_CUT : 0);
-	const int rules = abi < 0 ? -1 : (int)syscall(CREATE_RULESET, &handled, sizeof(handled), 0);
+	const uint64_t writes = ANY_FILE & ~(FILE_EXECUTE | FILE_READ | FILE_LIST | FILE_IOCTL);
+	uint64_t handled;
+	const int rules = create_rules(
+		(struct ruleset){writes, TCP_BIND | TCP_CONNECT, SCOPE_SIGNAL}, &handled);
 
 	if (rules < 0)
 		return -1;
@@ -166,7 +177,8 @@ static int restrict_to_both(const struct landlock_rule *first, size_t first_coun
 			    const struct landlock_rule *second, size_t second_count)
 {
 	uint64_t handled;
-	const int rules = create_rules(&handled);
+	const int rules =
+		create_rules((struct ruleset){ANY_FILE, TCP_BIND, SCOPE_SIGNAL}, &handled);
 
 	if (rules < 0)
 		return -1;

@@ -24,7 +24,8 @@
 int landlock_prepare(const struct cage *cage, const char *path, int fd, const char *config_dir,
 		     const char *run_dir, uint32_t *index);
 /* From here on this process and its children write to no file but /dev/null, make none and remove
- * none. 0, or -1 with errno. */
+ * none. On Linux 6.12 they also bind and connect no TCP socket, and signal only each other.
+ * 0, or -1 with errno. */
 int landlock_read_only(void);
 
 enum landlock_right {
@@ -39,7 +40,8 @@ struct landlock_rule {
 };
 
 /* From here on this process and its children reach only these paths, and only as far as they could
- * before. Sets no_new_privs. 0, or -1 with errno. */
+ * before. On Linux 6.12 they also bind no TCP port, and signal only each other.
+ * Sets no_new_privs. 0, or -1 with errno. */
 int landlock_restrict(const struct landlock_rule *rule, size_t count);
 /* Likewise; programs, libraries, /etc, /dev and /proc stay readable too, and /dev/null writable. */
 int landlock_restrict_to_system(const struct landlock_rule *rule, size_t count);
