@@ -31,7 +31,7 @@ def boot(kernel, initrd, cmdline, counted):
     words = ["timeout", str(DEADLINE_SECONDS), "qemu-system-x86_64", "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none"]
     # Multi-threaded translation and counting exclude each other.
     words += [word + ",thread=single" if counted and word.startswith("tcg") else word for word in accel.words()]
-    words += ["-m", "256", "-smp", "1", "-serial", "stdio", "-kernel", kernel, "-initrd", initrd]
+    words += ["-m", "384", "-smp", "1", "-serial", "stdio", "-kernel", kernel, "-initrd", initrd]
     words += ["-append", (accel.cmdline(cmdline) if not counted else "nokaslr norandmaps " + accel.cmdline(cmdline))]
     words += COUNTED if counted else []
     before = os.times()

@@ -90,7 +90,8 @@ def finit(image: Image) -> list[str]:
 def systemd(image: Image) -> list[str]:
     own = "/usr/lib/x86_64-linux-gnu/systemd"  # libraries that only its programs look for there
     names = ("libsystemd-core-252.so", "libsystemd-shared-252.so")
-    image.libraries.update(f"/lib/x86_64-linux-gnu/{name}" for name in names)
+    for name in names:
+        image.tree.link(f"/lib/x86_64-linux-gnu/{name}", f"{own}/{name}")
     for name in names:
         image.program(f"{own}/{name}", "systemd")
     for program in ("/lib/systemd/systemd", "/lib/systemd/systemd-shutdown"):
@@ -133,7 +134,7 @@ def stamps(said: str, what: str) -> float:
 
 def race(name: str, race_program: str, kernel: str, where: str, random: bool = True) -> str:
     packages = package_list(os.path.join(TOP, "image/packages"))
-    image = bake.Image(Debs(CACHE, "race", packages["image-race"]))
+    image = bake.Image(Debs(CACHE, "race", packages["image-race"], release=12), native=12)
     image.program("/usr/sbin/lighttpd", name)
     image.program("/bin/busybox", name)
     for applet in ("sh", "poweroff", "chmod", "kill", "true"):

@@ -39,7 +39,7 @@ import application  # noqa: E402
 import bake  # noqa: E402
 import lone  # noqa: E402
 import machine  # noqa: E402
-from baking import cpio, debs  # noqa: E402
+from baking import cpio, debs, php, tools  # noqa: E402
 from nodes import wait_for  # noqa: E402
 
 PAGES = {  # what is asked for, by application
@@ -78,9 +78,12 @@ DATABASE_OPTIONS = f"""
 user = root
 bind-address = 127.0.0.1
 skip-grant-tables
+skip-ssl
 character-sets-dir = {OPT}/usr/share/mysql/charsets
 """
-LOCAL_PHP = f"""start = /usr/bin/php-cgi8.2 -b 127.0.0.1:9000 -c /etc/php/8.2/cgi -d cgi.fix_pathinfo=0 -d pcre.jit=0
+CACHE = os.environ.get("CACHE") or os.path.join(TOP, ".cache")
+PHP = php.versions()[-1].number  # as in the demo
+LOCAL_PHP = f"""start = /usr/bin/php-cgi{PHP} -b 127.0.0.1:9000 -c /etc/php/{PHP}/cgi -d cgi.fix_pathinfo=0 -d pcre.jit=0
 environment = PHP_FCGI_CHILDREN={WORKERS} PHP_FCGI_MAX_REQUESTS=0 DB_HOST=127.0.0.1 DB_NAME=site DB_USER=site DB_PASSWORD=none
 requires = cachefiles
 ready = tcp 127.0.0.1:9000
@@ -105,17 +108,20 @@ def database_settings(temporary: str, share: str) -> str:
 
 
 def make_database(files: str, temporary: str) -> None:
-    """The server's own tables, by the server of this machine, and an empty database."""
+    """The server's own tables, by the server of the images, and an empty database."""
+    server = tools.Tools(CACHE, debs.Debs(CACHE, "local-database", ["mariadb-server-core"]))
+    share = server.path("/usr/share/mariadb")
     statements = "SET enforce_storage_engine = NULL;\nCREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='root';\n"
-    for name in ("mysql_system_tables", "mysql_performance_tables", "mysql_system_tables_data", "maria_add_gis_sp_bootstrap"):
-        with open(f"/usr/share/mysql/{name}.sql", encoding="utf-8") as file:
+    for name in ("mariadb_system_tables", "mariadb_performance_tables", "mariadb_system_tables_data", "maria_add_gis_sp_bootstrap"):
+        with open(f"{share}/{name}.sql", encoding="utf-8") as file:
             statements += file.read()
     os.makedirs(files)
     os.makedirs(temporary, exist_ok=True)
     settings = temporary + ".cnf"
     with open(settings, "w", encoding="utf-8") as file:
-        file.write(database_settings(temporary, "/usr/share/mysql") + "user = root\n")
-    subprocess.run(["/usr/sbin/mariadbd", f"--defaults-file={settings}", "--bootstrap", "--innodb-fast-shutdown=1", f"--datadir={files}"],
+        file.write(database_settings(temporary, share) + "user = root\n")
+    subprocess.run([server.path("/usr/sbin/mariadbd"), f"--defaults-file={settings}", "--bootstrap", "--innodb-fast-shutdown=1",
+                    f"--datadir={files}"],
                    input=statements + "CREATE DATABASE site;\n", text=True, check=True, capture_output=True)
 
 
@@ -208,9 +214,8 @@ class Local(lone.Lone):
         """The kernel unpacks one archive after the other: that of role php, then lighttpd and MariaDB with their libraries below /opt."""
         shutil.copytree(php_image, image, dirs_exist_ok=True)
         packages = debs.package_list(os.path.join(TOP, "image", "packages"))
-        cache = os.environ.get("CACHE") or os.path.join(TOP, ".cache")
         roles = ("common", "web", *(("data+mariadb",) if self.database else ()))
-        made = bake.Image(debs.Debs(cache, "local", [package for role in roles for package in packages[f"image-{role}"]]))
+        made = bake.Image(debs.Debs(CACHE, "local", [package for role in roles for package in packages[f"image-{role}"]]))
         for role in roles:
             made.role(role)
         tree = cpio.Tree()

@@ -1,14 +1,16 @@
 """The demo's machines with Debian's keepalived in the place of our leases for the web address: for bench/failover.py.
 
-The image of role web gets keepalived of this machine (the same Debian) with its libraries, a service file and a configuration for it, and
+The image of role web gets keepalived of its own Debian release with its libraries, a service file and a configuration for it, and
 a profile without `web@`. Both nodes have the same configuration: VRRP version 2, advert_int 1, its default.
 """
 
 import os
-import re
+import stat
 import subprocess
 
 import nodes
+from baking.debs import Debs, package_list
+from baking.image import Image
 
 PROGRAM = "/usr/sbin/keepalived"
 SERVICE = """\
@@ -47,11 +49,12 @@ def images(directory):
     return os.path.join(directory, "images")
 
 
-def libraries():
-    """name, file of each shared library that the program loads, the loader among them."""
-    out = subprocess.run(["ldd", PROGRAM], capture_output=True, text=True, check=True).stdout
-    for path in re.findall(r"(/\S+) \(0x", out):
-        yield path if path.startswith("/usr/") else "/usr" + path, os.path.realpath(path)
+def program_files():
+    """name, file of the program and of each shared library that it loads."""
+    cache = os.environ.get("CACHE") or os.path.join(nodes.TOP, ".cache")
+    image = Image(Debs(cache, "vrrp", package_list(os.path.join(nodes.TOP, "image/packages"))["image-vrrp"]))
+    image.program(PROGRAM, "bench/vrrp.py")
+    return [(path, image.debs.find(path)[0]) for path, (mode, _, _) in image.tree.nodes.items() if stat.S_ISREG(mode)]
 
 
 def bake(cluster, directory):
@@ -65,7 +68,7 @@ def bake(cluster, directory):
         if os.path.lexists(link):
             os.unlink(link)
         os.symlink(own.image(role), link)
-    add = {PROGRAM: PROGRAM}
+    add = {}
     for name, text, where in (("keepalived.service", SERVICE, "/etc/supervisor/services/keepalived/keepalived.service"),
                               ("web.profile", PROFILE, "/etc/supervisor/profiles/web.profile"),
                               ("keepalived.conf", CONFIG, "/etc/keepalived.conf")):
@@ -73,7 +76,7 @@ def bake(cluster, directory):
         with open(path, "w", encoding="ascii") as file:
             file.write(text)
         add[where] = path
-    add.update(libraries())
+    add.update(program_files())
     words = [word for where, path in add.items() for word in ("--add", f"{path}:{where}")]
     subprocess.run([os.path.join(nodes.TOP, "image", "bake.sh"), "--profile=web", "--out", os.path.join(images(directory), "web"), *words],
                    stdin=subprocess.DEVNULL, check=True)

@@ -99,7 +99,7 @@ def parse_arguments(argv):
     parser.add_argument("--compress", choices=COMPRESSORS, default="zstd", help="the initrd's form (default: %(default)s)")
     parser.add_argument("--binary", metavar="FILE", help="the supervisor (default: build/supervisor)")
     parser.add_argument("--stock-ocfs2", action="store_true",
-                        help="keep Debian's ocfs2 module, which loses acknowledged NFS writes: for tests")  # fmt: skip
+                        help="keep Debian's ocfs2 and nfsd modules, which lose acknowledged NFS writes: for tests")  # fmt: skip
     parser.add_argument("--update", action="store_true", help="ask apt again which package versions there are")
     return parser.parse_args(argv)
 
@@ -159,7 +159,7 @@ def kernel(cache, packages, options, version=""):
     """The kernel's packages and the record of the one that holds it, its modules, its file."""
     update = options.update and not version
     debs = Debs(cache, "kernel" + version, packages["image-kernel"], update=update, say=step, keep=KERNEL_BUILD)
-    image = next((r for r in debs.plan if ocfs2.IMAGE.fullmatch(r["Package"])), None)
+    image = next((r for r in debs.plan if ocfs2.KERNEL_PACKAGE.fullmatch(r["Package"])), None)
     if not image:
         raise BakeError("apt resolved linux-image-amd64 to no kernel package")
     modules = Modules(debs.root(image, KERNEL_PARTS), Tools(cache, debs.other("tools", packages["image-tools"], keep=BINUTILS)))

@@ -12,14 +12,13 @@ import re
 import shutil
 import tempfile
 
-from . import BakeError, tools
+from . import IMAGE, BakeError, tools
 from .archive import VERSION_ORDER, Archive, is_older
 from .command import run
 from .kmod import modinfo
 
-IMAGE = re.compile(r"linux-image-\d+\.\d+\.\d+\+deb[\d.]+-amd64")
-PATCH = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "kernel", "ocfs2-durability.patch")
-PATCHES = {"ocfs2": PATCH, "nfsd": os.path.join(os.path.dirname(PATCH), "nfsd-delegations.patch")}
+KERNEL_PACKAGE = re.compile(r"linux-image-\d+\.\d+\.\d+\+deb[\d.]+-amd64")
+PATCHES = {"ocfs2": f"{IMAGE}/kernel/ocfs2-durability.patch", "nfsd": f"{IMAGE}/kernel/nfsd-delegations.patch"}
 
 
 class Unfit(BakeError):
@@ -36,7 +35,7 @@ def earlier_kernels(cache: str, version: str) -> list[tuple[str, list[str]]]:
     archive = Archive(cache)
     source_of = {older: name for name, older in sources(archive)}
     found = {}
-    for image, older, _ in archive.offers([name for name in archive.names("linux-image-") if IMAGE.fullmatch(name)]):
+    for image, older, _ in archive.offers([name for name in archive.names("linux-image-") if KERNEL_PACKAGE.fullmatch(name)]):
         if older in source_of and is_older(older, version):
             found[older] = [f"{name}={older}" for name in (image, image.replace("-image-", "-headers-"), source_of[older])]
     return [(older, found[older]) for older in sorted(found, key=VERSION_ORDER, reverse=True)]
@@ -82,7 +81,7 @@ def apply(patch, where):
     run(["patch", "-p1", "--forward", "--fuzz=0", "--batch", "-d", where, "-i", patch])
 
 
-def build(cache, debs, version, release, step, module="ocfs2"):
+def build(cache, debs, version, release, step, module):
     """The path of the built MODULE.ko."""
     with open(PATCHES[module], "rb") as file:
         digest = hashlib.sha256(file.read()).hexdigest()[:12]

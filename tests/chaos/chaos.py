@@ -298,6 +298,8 @@ class Chaos:
         chosen = faults.in_order(options.seed, options.fault) if options.fault else faults.schedule(options.seed, options.families)
         yield from itertools.takewhile(lambda _: time.monotonic() < end, chosen)
         yield from self.upgrades(upgrade.AFTER_THE_FAULTS)
+        if options.upgrade_from and options.database:
+            yield upgrade.database_upgraded(), 0, 1
 
     def upgrades(self, names):
         return [(upgrade.upgraded(node), 0, 1) for node in names if self.options.upgrade_from]

@@ -55,3 +55,13 @@ class Cluster(nodes.Cluster):
 
 def upgraded(node):
     return faults.Fault(f"{node} is upgraded", [node], lambda c: c.upgrade(node), hold=(0, 0), unnoticed=True)
+
+
+def database_upgraded():
+    def is_home(cluster):
+        nodes.wait_for("the database at home", lambda: cluster.service("data2", "database-tend@db")["state"] == "ready", faults.HEAL_S)
+
+    def do(cluster):
+        is_home(cluster)
+        print(cluster.do("data2", "database", "upgrade", "--yes", timeout=1800), flush=True)
+    return faults.Fault("MariaDB is upgraded", list(faults.DATA), do, is_home, hold=(0, 0), unnoticed=True)

@@ -276,7 +276,7 @@ class Cluster:
     def asked(self, node, operation, host="a.example"):
         """How often a node has asked the file server for that (READ, OPEN), for one share."""
         counts = self.read(node, "/proc/1/mountstats").partition(f"mounted on /srv/{host} ")[2]
-        return int(re.search(rf"^\s+{operation}: (\d+)", counts, re.MULTILINE).group(1))
+        return sum(map(int, re.findall(rf"^\s+{operation}(?:_PLUS)?: (\d+)", counts.partition("\ndevice ")[0], re.MULTILINE)))
 
     def process_status(self, node, pid):
         """/proc/PID/status as a mapping."""

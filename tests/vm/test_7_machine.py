@@ -2,7 +2,6 @@
 processes that nothing ends, boot that cannot go on.
 """
 
-import glob
 import os
 import re
 import tarfile
@@ -11,7 +10,7 @@ import time
 import pytest
 
 from lone import Lone, bake, trouble_program
-from nodes import BUILD, TOP, wait_for
+from nodes import BUILD, wait_for
 
 TROUBLE = "kind = daemon\nstart = /usr/bin/trouble {}\nrestart = never\ncapabilities = all\n"
 SERVICES = {f"services/{kind}.service": TROUBLE.format(kind) for kind in ("stuck", "freeze", "segv", "kexec", "nofork")}
@@ -51,9 +50,7 @@ def image():
     kernel = os.path.join(directory, "image", "vmlinuz")
     additions = [(program, "/usr/bin/trouble")]
     bake(directory, "web", *additions)
-    cache = os.environ.get("CACHE", os.path.join(TOP, ".cache"))
-    fuse = glob.glob(f"{cache}/unpacked/linux-image-*/lib/modules/*/kernel/fs/fuse/fuse.ko")
-    return bake(directory, "web", *additions, (fuse[-1], "/fuse.ko"), (kernel, "/boot/vmlinuz"))
+    return bake(directory, "web", *additions, (kernel, "/boot/vmlinuz"))
 
 
 @pytest.fixture

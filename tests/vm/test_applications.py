@@ -51,6 +51,9 @@ def test_wordpress(measured):
         writer = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
         writer.log_in(recipe.application.USER, recipe.application.password(os.path.join(cluster.state.cluster, "password")))
         writer.choose_permalinks()
+        for site, version in (("wordpress.example", "8.4"), ("b.example", "8.2")):
+            assert cluster.process_status("php1", cluster.service("php1", f"php-cgi@{site}")["pid"])["Name"] == f"php-cgi{version}"
+        assert cluster.get("/", "b.example")[0] == 200
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
 
 

@@ -30,7 +30,7 @@ sys.path.insert(0, str(TOP / "image"))
 sys.path.insert(0, str(TOP / "image" / "demo"))
 
 import bake  # noqa: E402
-from baking import cpio, debs, kmod, ocfs2  # noqa: E402
+from baking import cpio, debs  # noqa: E402
 from machine import unpacked_kernel  # noqa: E402
 from lone import headers  # noqa: E402
 
@@ -59,11 +59,8 @@ def parts(tmp_path_factory):
 
 def initrd(parts, path, stock):
     where, _, program = parts
-    plan = bake.kernel_packages(CACHE, debs.package_list(TOP / "image/packages"))
-    record = next(r for r in plan.plan if r["Package"].startswith("linux-image-6"))
-    modules = kmod.Modules(plan.root(record, bake.KERNEL_PARTS))
-    if not stock:
-        modules.replace("ocfs2", ocfs2.build(CACHE, plan, record["Version"], modules.version, print))
+    choose = bake.kernel if stock else bake.kernel_with_ocfs2
+    modules = choose(CACHE, debs.package_list(TOP / "image/packages"), bake.parse_arguments(["--profile=data", "--out", str(where)]))[2]
     tree = cpio.Tree()
     tree.file("/init", program.read_bytes(), 0o755)
     tree.character("/dev/console", 0o600, 5, 1)

@@ -12,7 +12,7 @@ import pytest
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "image"))
 
-from baking import BakeError, cpio, elf, kmod, ocfs2  # noqa: E402
+from baking import BakeError, cpio, elf, kmod, ocfs2, sbom  # noqa: E402
 from initrd import archives, unpack  # noqa: E402
 
 BINARY = os.environ.get("SUPERVISOR_BIN", str(TOP / "build/supervisor"))
@@ -75,6 +75,9 @@ def test_the_manifest_says_what_it_weighs(images, role):
     said = [f"memory {needs.read_text().strip()} MiB"] if needs.exists() else []
     assert said == [line for line in manifest if line.startswith("memory ")]
     assert any(line.startswith("package linux-image-") for line in manifest)
+    listed = sbom.read(images / role / "root/image/sbom.json")
+    assert listed == sbom.read(images / role / "sbom.json")
+    assert {package.release for package in listed if package.name == "libc6"} == ({12, 13} if role == "php" else {13})
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -94,7 +97,7 @@ def test_every_library_is_in_the_image(images, role):
             assert (root / interpreter.lstrip("/")).exists(), f"{path} wants {interpreter}"
         for name in needed:
             # Character sets have some of their own beside them.
-            places = (root / "lib/x86_64-linux-gnu", pathlib.Path(path).parent)
+            places = (root / "lib" / ("x86_64-debian-12" if re.search(r"php8\.2|debian-12", path) else "x86_64-linux-gnu"), pathlib.Path(path).parent)
             assert any((place / name).exists() for place in places) or name.startswith("ld-linux"), f"{path} wants {name}"
             checked += 1
     assert checked > 3
@@ -196,7 +199,7 @@ def test_users(images):
         (["--profile=web", "--out=OUT", "--add=/etc/passwd:/init/x"], "/init is not a directory"),
         (["--profile=web", "--out=/dev/null/x"], "/dev/null/x"),
         (["--profile=web", "--out=OUT", "--php=gd"], "--php: the role web has no PHP"),
-        (["--profile=php", "--out=OUT", "--php=imagik"], "--php imagik: Debian has no package php8.2-imagik; did you mean imagick"),
+        (["--profile=php", "--out=OUT", "--php=imagik"], "--php imagik: Debian has no package php8.2-imagik or php8.4-imagik; did you mean imagick"),
     ],
 )
 def test_bad_arguments(tmp_path, words, message):
@@ -262,7 +265,7 @@ def test_archive_is_read_back_by_cpio(tmp_path):
     assert lines[2].endswith("a/link -> odd") and " 5, 1 " in lines[5]
 
 
-@pytest.mark.parametrize("program", ["/bin/ls", "/usr/bin/python3.11", "/lib/x86_64-linux-gnu/libc.so.6"])
+@pytest.mark.parametrize("program", ["/bin/ls", "/usr/bin/python3", "/lib/x86_64-linux-gnu/libc.so.6"])
 def test_needed_libraries_are_what_readelf_says(program):
     said = subprocess.run(["readelf", "-dW", program], capture_output=True, text=True, check=True).stdout
     with open(program, "rb") as file:

@@ -13,6 +13,7 @@ sys.path.insert(0, str(TOP / "image"))
 
 import bake  # noqa: E402
 from baking import BakeError, ocfs2  # noqa: E402
+from baking.archive import Archive, is_older  # noqa: E402
 
 CACHE = pathlib.Path(os.environ.get("CACHE", TOP / ".cache"))
 
@@ -28,15 +29,15 @@ def archive(monkeypatch):
         replaced = types.SimpleNamespace(version=version, replace=lambda module, path: world.modules.update({module: path}))
         return None, {"Version": version}, replaced, "vmlinuz"
 
-    def build(_cache, _debs, version, _release, _step):
+    def build(_cache, _debs, version, _release, _step, module):
         if version not in world.fits:
             raise ocfs2.Unfit("Hunk #6 FAILED")
-        return f"{version}.ko"
+        return f"{module}-{version}.ko"
 
     monkeypatch.setattr(bake, "kernel", kernel)
     monkeypatch.setattr(bake, "step", world.said.append)
     monkeypatch.setattr(ocfs2, "build", build)
-    monkeypatch.setattr(ocfs2, "earlier_kernels", lambda _: [("6.1.2-1", ["linux=6.1.2-1"]), ("6.1.1-1", ["linux=6.1.1-1"])])
+    monkeypatch.setattr(ocfs2, "earlier_kernels", lambda *_: [("6.1.2-1", ["linux=6.1.2-1"]), ("6.1.1-1", ["linux=6.1.1-1"])])
     return world
 
 
@@ -44,7 +45,7 @@ def archive(monkeypatch):
 def test_the_newest_kernel_that_the_fix_fits_is_taken(archive, fits, chosen):
     archive.fits = fits
     assert bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, None)[1]["Version"] == chosen
-    assert archive.modules == {"ocfs2": f"{chosen}.ko"}
+    assert archive.modules == {"ocfs2": f"ocfs2-{chosen}.ko", "nfsd": f"nfsd-{chosen}.ko"}
     assert [line for line in archive.said if "cannot be built" in line and "Hunk #6 FAILED" in line] == archive.said[::2]
 
 
@@ -55,17 +56,18 @@ def test_if_it_fits_none_that_is_said(archive):
 
 @pytest.mark.skipif("SOAK" not in os.environ, reason="fetches 140 MB for each kernel: ./build.sh test soak")
 def test_the_fix_applies_to_every_source_that_the_archive_holds(tmp_path):
-    """Of the series that the images have."""
-    plan = (CACHE / "debs" / "kernel.plan").read_text()
-    found = [(name, version) for name, version in ocfs2.sources() if f"\n{name} " in plan]
+    """From the first one that the OCFS2 patch names."""
+    debian = Archive(CACHE)
+    found = [(name, version) for name, version in ocfs2.sources(debian) if not is_older(version, "6.12.117")]
     assert found
     for name, version in found:
-        subprocess.run(["apt-get", "download", "-qq", "-o", "APT::Sandbox::User=root", f"{name}={version}"], cwd=tmp_path, check=True)
+        debian.apt("apt-get", "download", "-qq", f"{name}={version}", cwd=tmp_path)
         deb = next(tmp_path.glob("*.deb"))
         tree = tmp_path / version
         tree.mkdir()
-        subprocess.run(f"dpkg-deb --fsys-tarfile {deb} | tar -xO ./usr/src/{name}.tar.xz | tar -xJ --strip-components=1 {name}/fs/ocfs2",
+        subprocess.run(f"dpkg-deb --fsys-tarfile {deb} | tar -xO ./usr/src/{name}.tar.xz | tar -xJ --strip-components=1 {name}/fs",
                        shell=True, cwd=tree, check=True)
         deb.unlink()
-        ocfs2.apply(ocfs2.PATCH, str(tree))
+        for patch in ocfs2.PATCHES.values():
+            ocfs2.apply(patch, str(tree))
         print(f"{version}: applies")

@@ -2,13 +2,20 @@
 
 import contextlib
 import json
+import os
+import pathlib
+import re
 import subprocess
 import sys
+
+import pytest
 
 from test_image import BINARY, TOP, images  # noqa: F401
 
 sys.path.append(str(TOP / "tests/system"))
-from test_sandbox import Site, pytestmark, shipped  # noqa: E402, F401
+from test_sandbox import Site, shipped  # noqa: E402
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root that may make namespaces")
 
 # The image's files where the service looks for them; of this machine's own only the supervisor is still there.
 ENTER_IMAGE = 'mount --bind "$0/etc" /etc; mount --bind "$0/usr" /usr; exec "$@"'
@@ -32,10 +39,11 @@ while True:
 class Caged(Site):
     """The workers of a.example as node php1 has them, with one page."""
 
-    def __init__(self, root, page):
+    def __init__(self, root, page, version):
         with open(TOP / "tests/vm/site" / page, encoding="utf-8") as file:
             text = file.read()
-        super().__init__({"php-cgi@": shipped("php-cgi@"), "network": NOTHING}, "log names php-cgi@a.example", {f"srv/a.example/{page}": text})
+        super().__init__({"php-cgi@": shipped("php-cgi@"), "network": NOTHING}, "log names php-cgi@a.example", {f"srv/a.example/{page}": text},
+                         version=version)
         cluster = self.path("config/cluster.conf")
         with open(cluster, encoding="utf-8") as file:
             text = file.read()
@@ -64,11 +72,15 @@ class Caged(Site):
             server.wait()
 
 
-def test_every_extension_works_in_its_cage(images):
-    with Caged(images / "php" / "root", "extensions.php") as s:
+@pytest.mark.parametrize("version, libraries", [("8.2", "debian-12"), ("8.4", "linux-gnu")])
+def test_every_extension_works_in_its_cage(images, version, libraries):
+    with Caged(images / "php" / "root", "extensions.php", version) as s:
         workers = s.workers("php-cgi@a.example")
         # By its own name a site finds the web address, by any other name what the name server says.
         with s.server(["-m", "http.server"], "--bind=127.0.0.100", "8000"), s.server(["-c", NAME_SERVER]):
             answer = json.loads(s.ask("extensions.php", "web=http://www.a.example:8000/&other=other.example").partition("\n\n")[2])
         assert {name: result for name, result in answer["uses"].items() if result is not True} == {}
         assert s.workers("php-cgi@a.example") == workers
+        mapped = "".join(pathlib.Path(f"/proc/{pid}/maps").read_text() for pid in workers)
+        assert set(re.findall(r"/x86_64-([^/]+)/", mapped)) == {libraries}
+        assert set(re.findall(r"/parts/php([^/]+)/", mapped)) == {version}

@@ -147,3 +147,9 @@ def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converte
         wait_for("the conversion", lambda: sql(engine) == ["InnoDB"], 600)
         assert sql("SELECT COUNT(*) FROM old") == ["3"]
         was_not_copied_anew(cluster)
+
+        assert sql("SELECT VERSION()")[0].startswith("10.11."), "the step that cannot be undone waits for the operator"
+        wait_for("the database at home", lambda: cluster.service("data2", "database-tend@db")["state"] == "ready")
+        cluster.do("data2", "database", "upgrade", "--yes", timeout=1800)
+        assert sql("SELECT VERSION()")[0].startswith("11.8.")
+        assert sql("SELECT COUNT(*), SUM(id), (SELECT COUNT(*) FROM old) FROM orders") == ["500", "125250", "3"]

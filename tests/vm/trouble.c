@@ -123,10 +123,6 @@ static void stuck(void)
 	pthread_t server;
 	char options[128];
 	struct stat st;
-	int module = open("/fuse.ko", O_RDONLY);
-
-	if (module < 0 || (syscall(SYS_finit_module, module, "", 0) < 0 && errno != EEXIST))
-		die("/fuse.ko");
 	fuse = open("/dev/fuse", O_RDWR);
 	if (fuse < 0)
 		die("/dev/fuse");

@@ -130,7 +130,7 @@ $attempts = [
 	'write /var/cache' => fn() => write_to('/var/cache/x'),
 	'write /proc/sys' => fn() => fopen('/proc/sys/kernel/hostname', 'r+') !== false,
 	'write /var/lib' => fn() => write_to('/var/lib/x'),
-	'write PHP\'s settings' => fn() => write_to('/etc/php/8.2/cgi/conf.d/x.ini') || write_to('/run/php/x.ini'),
+	'write PHP\'s settings' => fn() => write_to(PHP_CONFIG_FILE_SCAN_DIR . '/x.ini') || write_to('/run/php/x.ini'),
 	'write the program' => fn() => fopen('/init', 'r+') !== false,
 	'write the disk' => fn() => fopen('/dev/vda', 'r+') !== false,
 	'have the kernel run a program' => fn() => fopen('/proc/sys/kernel/core_pattern', 'r+') !== false,

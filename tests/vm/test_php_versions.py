@@ -1,0 +1,61 @@
+"""A site changes its PHP version and back while clients load it. A version that no site uses leaves the node's memory."""
+
+import pathlib
+import re
+
+from nodes import longer_timers, of_role, own_machines, wait_for
+from test_sites import apply, says
+from visitors import Visitors
+
+NUMBER = "PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION"
+PAGES = {
+    "version.php": f"<?php echo {NUMBER}, extension_loaded('intl') ? '' : ' without extensions';",
+    # The task, and a `php` that the task starts.
+    "task.php": f"""<?php $child = proc_open(['php', 'version.php'], [1 => ['pipe', 'w']], $pipes);
+                    file_put_contents('task.txt', {NUMBER} . ' ' . stream_get_contents($pipes[1]));""",
+}
+
+
+def pinned_mib(cluster):
+    """The files that php1 cannot drop from its memory."""
+    return sum(map(int, re.findall(r"(?m)^(?:Unevictable|Shmem): +(\d+)", cluster.read("php1", "/proc/meminfo")))) >> 10
+
+
+def wait_placed(cluster, status):
+    for node in of_role("php"):
+        wait_for(f"{node}: {status}", lambda node=node: status in cluster.do(node, "status", "php-versions"))
+
+
+def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
+    with own_machines("php-versions", longer_timers(lease_s=6, hold_s=60)) as cluster:
+        cluster.make_site(a=PAGES, b=PAGES)
+        cluster.state.make()
+        for node in of_role("php"):  # the demo's own cache disks have no room for a version
+            with open(f"{cluster.state.disks}/{node}-cache.raw", "wb") as disk:
+                disk.truncate(256 << 20)
+        cluster.up()
+        cluster.wait_home()
+        assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]
+        wait_placed(cluster, "8.2 in use, 8.4 in use")
+        both = pathlib.Path(cluster.state.cluster, "cluster.conf").read_text(encoding="ascii")
+        both = both.replace("[share a.example]\n", "[share a.example]\ncron = * * * * * php task.php\n")
+        with Visitors(cluster, timeout=120) as visitors:
+            before = pinned_mib(cluster)
+            apply(cluster, re.sub(r"php-version = .*\n", "", both))
+            wait_placed(cluster, "8.2 in use, 8.4 on the cache disk")
+            wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.2")
+            wait_for("the memory is free", lambda: before - pinned_mib(cluster) > 35)
+            measured("memory that an unused version frees, MiB", before - pinned_mib(cluster))
+
+            apply(cluster, both)
+            wait_placed(cluster, "8.2 in use, 8.4 in use")
+            wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.4")
+        assert visitors.bad == []
+        measured("requests during both changes; the longest, s", (len(visitors.good), visitors.longest()))
+        wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
+
+        apply(cluster, both.replace("php-version = 8.2\n", ""))
+        wait_placed(cluster, "8.2 on the cache disk, 8.4 in use")
+        cluster.demo("stop", "php2")
+        assert "busy" not in cluster.console("php2")
+        assert says(cluster, "/version.php", "b.example") == "8.4"
