@@ -72,7 +72,7 @@ def test_what_was_due_is_run_once_by_one_node():
         # Another node, and this one is stopped: the other one goes on. Back again, this one waits for its turn.
         s.put_back(120)
         other = subprocess.Popen(["nsenter", "--net", "--mount", f"--target={s.main_pid()}", BINARY, "worker", "cron", f"/{SHARE}",
-                                  "* * * * * php task.php second 0", "--", CLI])
+                                  "* * * * * php task.php second 0", "--", CLI, "-dextension=posix"])
         try:
             wait_for("the other node", lambda: s.done()[-1]["args"][0] == "second")
             s.ctl("start", "cron@b.example")

@@ -219,8 +219,7 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
         good, key = own_pair(tmp_path, "a.example")
         (tmp_path / "other").mkdir()
         other, other_key = own_pair(tmp_path / "other", "b.example")
-        (tmp_path / "old").mkdir()
-        old = own_pair(tmp_path / "old", "a.example", days=-1)
+        old = begins_in(tmp_path / "old", -91 * 24 * 60, "a.example")
         (tmp_path / "small").mkdir()
         for files, expected in {
                 own_pair(tmp_path / "small", "a.example", kind=["rsa:1024"]): "found a key that is too small",
@@ -255,7 +254,11 @@ def trusted_authority(s, directory):
     files = own_pair(directory, "localhost")
     with open(files[0], encoding="ascii") as file:
         root = "".join(line.strip() for line in file if "---" not in line)
-    s.prefix += ["/bin/sh", "-ec", 'mount -t tmpfs tmpfs /etc/ssl/certs; ln -s /run/certificates/acme-root.pem /etc/ssl/certs; exec "$@"', "sh"]
+    certs = directory / "certs"  # as in the image: curl fails without the public authorities' file
+    certs.mkdir()
+    shutil.copy("/etc/ssl/certs/ca-certificates.crt", certs)
+    (certs / "acme-root.pem").symlink_to("/run/certificates/acme-root.pem")
+    s.prefix += ["/bin/sh", "-ec", f'mount --bind {certs} /etc/ssl/certs; exec "$@"', "sh"]
     return files, f"acme = https://localhost:14000/dir\nacme-contact = me@a.example\nacme-root = {root}"
 
 

@@ -229,7 +229,7 @@ def test_cut_off_holder_gives_it_up_before_the_other_has_it(site):
 
 
 def test_a_holder_that_lost_it_keeps_no_visitors(site):
-    """They never hear of it, and lighttpd 1.4.69 waits for them for ever when it is to end."""
+    """They never hear of it, and lighttpd waits for them when it is to end."""
     with site.connect(ADDRESS), site.connect(ADDRESS6):
         wait_for("both are there", lambda: site.visitors("web1") == 2)
         site.cut("web1")
