@@ -141,7 +141,8 @@ def mounted():
         mount(undo, "-t", "tmpfs", "tmpfs", scratch)
         for top in ("/usr", "/etc"):
             lay_over(undo, top, scratch)
-        mount(undo, "--bind", "-r", tree() / "etc/php", "/etc/php")  # without the settings of a PHP that the host has
+        # Without the settings of a PHP that the host has.
+        mount(undo, "--bind", shutil.copytree(tree() / "etc/php", f"{scratch}/php"), "/etc/php")
         shutil.copyfile(BINARY, "/usr/lib/ssh-door")
         os.chmod("/usr/lib/ssh-door", 0o755)
         yield
