@@ -38,7 +38,7 @@ int client_answer(struct client *client, char *line, size_t bytes, int stop, int
 pid_t client_run(int in, int out, const char *const argument[]);
 /* A temporary server. It does not take the service's sockets, whose clients wait for the real
  * server, and it does not report its start or its end to the supervisor. -1 with errno. */
-pid_t client_run_server(int in, char *const argument[]);
+pid_t client_run_server(int in, int out, char *const argument[]);
 bool client_ended_well(pid_t pid);
 
 /* Replaces control characters by spaces, for names and messages that a site can choose. */

@@ -1,5 +1,5 @@
 /*
- * supervisor database [dump SITE | load SITE [FILE]] [--json], on the data node that runs the
+ * supervisor database [dump SITE | load SITE [FILE] | upgrade] [--json], on the data node that runs the
  * server, and `access SITE` on any data or php node: lists the databases, writes one to standard
  * output, puts such a file into one. The work is done by MariaDB's own programs.
  */
@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/client.h"
+#include "services/database/cmd_upgrade.h"
 #include "services/database/credentials.h"
 #include "services/database/dump.h"
 #include "services/database/feature.h"
@@ -158,9 +159,13 @@ int cmd_database(int argc, char **argv)
 
 	const bool asks = site && options.arguments == 2 && strcmp(verb, "access") == 0;
 
+	if (!site && strcmp(verb, "upgrade") == 0)
+		return server_is_here() ? cmd_database_upgrade(&options) : EXIT_NO;
 	if (*verb && !dumps && !asks && (!site || strcmp(verb, "load") != 0))
-		return usage_error(argv[0], "found %s, expected access, dump or load, and a site",
-				   verb);
+		return usage_error(
+			argv[0],
+			"found %s, expected access, dump or load, and a site, or upgrade alone",
+			verb);
 	if (site && (strlen(site) >= NAME_BYTES || *site == '-' ||
 		     site[strspn(site, "abcdefghijklmnopqrstuvwxyz0123456789.-")]))
 		return usage_error(argv[0], "found \"%s\", expected the name of a site", site);

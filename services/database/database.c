@@ -7,7 +7,7 @@
  *                         is the server, mariadbd, with more options, which gets to know its
  *                         configuration file SETTINGS, and by that its files in DIR, once it has
  *                         the lock (lock.h; `none` where no other machine can have the files), and
- *                         an older server's files are ready for it (upgrade.h)
+ *                         if it is the right version for them (upgrade.h)
  *   tend [--portable-names] SOCKET DATA SITE…
  *                         looks after the server at SOCKET and the sites' databases (tend.h)
  *   limits SOCKET DIR     holds the sites to their limits (watch.h)
@@ -28,7 +28,6 @@
 #include <unistd.h>
 
 #include "services/database/feature.h"
-#include "services/database/install.h"
 #include "services/database/lock.h"
 #include "services/database/name.h"
 #include "services/database/reserve.h"
@@ -40,10 +39,8 @@
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
-#define SERVER	    "/usr/sbin/mariadbd"
 #define OPTIONS_MAX 32
 #define READ_BYTES  16384
-#define AHEAD_BYTES (128 << 10) /* of more at a time the kernel may leave out the rest */
 
 /* The kernel, this program and the services beside it, in MiB. */
 #define OTHERS_MIB   256
@@ -59,20 +56,6 @@ static const char stable_defaults[] =
 	/* Each start would generate an RSA key, and open three more files. */
 	"skip-ssl\n"
 	"innodb-undo-tablespaces = 0\n";
-
-/* So that a takeover does not have to wait until it is unpacked or read. */
-static void warm_up(void)
-{
-	int fd = open(SERVER, O_RDONLY | O_CLOEXEC);
-	struct stat program = {.st_size = 0};
-
-	if (fd < 0)
-		return;
-	fstat(fd, &program);
-	for (off_t at = 0; at < program.st_size; at += AHEAD_BYTES)
-		posix_fadvise(fd, at, AHEAD_BYTES, POSIX_FADV_WILLNEED);
-	close(fd);
-}
 
 /*
  * What a server reads first are a hundred small files, and for each the filesystem has to ask the
@@ -118,9 +101,10 @@ static int place(const char *directory, const char *user)
 		log_warn("give %s to user %s", directory, user);
 		return 1;
 	}
-	warm_up();
+	const struct server_program server = upgrade_choose(directory);
+	upgrade_warm_up(server.path);
 	read_tables(directory);
-	if (upgrade_fits(SERVER, directory) < 0)
+	if (upgrade_join(directory, (gid_t)uid) < 0)
 		return 1;
 	return lock_join((uid_t)uid) < 0;
 }
@@ -143,7 +127,7 @@ static unsigned long pool_mib(void)
 }
 
 /* With the lock, and before the server: what it finds is whole, and its own. */
-static int prepare(const char *directory, const char *settings, char *const option[])
+static int prepare(const char *directory, const char *settings, char *const argument[])
 {
 	char path[PATH_MAX / 2];
 
@@ -153,9 +137,7 @@ static int prepare(const char *directory, const char *settings, char *const opti
 		log_warn("make %s", path);
 		return -1;
 	}
-	snprintf(path, sizeof(path), "%s/files", directory);
-	const int made = install_files(SERVER, settings, path);
-	return made < 0 ? -1 : upgrade_files(SERVER, directory, option, made > 0);
+	return upgrade_prepare(argument[0], directory, settings, argument + 1);
 }
 
 /*
@@ -164,7 +146,7 @@ static int prepare(const char *directory, const char *settings, char *const opti
  * A server that was told nothing has none.
  */
 static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char *directory,
-			   const char *settings, char *const option[])
+			   const char *settings, char *const argument[])
 {
 	signal(SIGCHLD, SIG_DFL);
 	worker_explains(true);
@@ -177,7 +159,7 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 		_exit(0);
 	}
 	worker_status("waiting until no other server can write to %s", directory);
-	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, option) == 0) {
+	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, argument) == 0) {
 		worker_status("starting");
 		if (dprintf(to, "%s!include %s\n", stable_defaults, settings) > 0)
 			_exit(0);
@@ -194,8 +176,8 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 		 int count)
 {
 	char defaults[PATH_MAX], pool[64], session[64], session_most[80];
-	char *argument[OPTIONS_MAX + 6] = {(char *)(uintptr_t)SERVER, defaults, pool, session,
-					   session_most};
+	struct server_program server = upgrade_choose(directory);
+	char *argument[OPTIONS_MAX + 7] = {server.path, defaults, pool, session, session_most};
 	const bool shared = strcmp(lock, "none") != 0;
 	const int held = shared ? lock_open(lock) : -1;
 	const pid_t self = getpid();
@@ -219,14 +201,16 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	}
 	if (teller == 0) {
 		close(settled[0]);
-		tell(self, gate, held, settled[1], directory, settings, argument + 1);
+		tell(self, gate, held, settled[1], directory, settings, argument);
 	}
 	close(settled[1]);
 	if (gate >= 0)
 		close(gate);
 	snprintf(defaults, sizeof(defaults), "--defaults-file=/proc/self/fd/%d", settled[0]);
-	execv(SERVER, argument);
-	log_warn("run " SERVER);
+	if (*server.messages)
+		argument[5 + count] = server.messages;
+	execv(server.path, argument);
+	log_warn("run %s", server.path);
 	return 1;
 }
 

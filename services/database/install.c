@@ -70,7 +70,7 @@ static FILE *begin_server(const char *server, const char *settings, const char *
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
 	snprintf(data, sizeof(data), "--datadir=%s", files);
 	if (pipe2(in, O_CLOEXEC) < 0 ||
-	    (*pid = client_run_server(in[0], (char *const *)(uintptr_t)argument)) < 0) {
+	    (*pid = client_run_server(in[0], 0, (char *const *)(uintptr_t)argument)) < 0) {
 		log_warn("start %s", server);
 		return NULL;
 	}

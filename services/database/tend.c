@@ -1,6 +1,7 @@
 #include "services/database/tend.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "services/database/dump.h"
 #include "services/database/dump_nightly.h"
 #include "services/database/name.h"
+#include "services/database/upgrade.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
@@ -25,8 +27,12 @@
 	"information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN "                       \
 	"('THREADS_CONNECTED','SLOW_QUERIES','QUESTIONS');\n"
 
+#define SERVER_FOLDER "/.database"
+#define UNFINISHED \
+	"database: the upgrade of the tables has failed: see the log, and restart this service"
+
 /* Whether it answers; -1: the client has ended. */
-static int look(struct client *client, int signals)
+static int look(struct client *client, int signals, enum upgrade_state upgrade)
 {
 	char line[LINE_BYTES];
 	unsigned long long queries = 0, slow = 0, connected = 0;
@@ -37,8 +43,11 @@ static int look(struct client *client, int signals)
 		return answered;
 	sscanf(line, "%llu %llu %llu", &queries, &slow, &connected);
 	/* This one is connected as well. */
-	worker_status("%llu connections, %llu queries, %llu slow", connected ? connected - 1 : 0,
-		      queries, slow);
+	worker_status("%llu connections, %llu queries, %llu slow%s", connected ? connected - 1 : 0,
+		      queries, slow,
+		      upgrade == UPGRADE_AVAILABLE
+			      ? "; a newer MariaDB is available: supervisor database upgrade"
+			      : "");
 	return 1;
 }
 
@@ -68,7 +77,7 @@ static bool publish_names(const char *data, const struct site_accounts *accounts
 }
 
 static int follow(struct client *client, const char *socket, const char *data,
-		  const struct site_accounts *accounts, int signals)
+		  const struct site_accounts *accounts, int signals, enum upgrade_state upgrade)
 {
 	struct nightly nightly = {.socket = socket, .data = data};
 	static char alarm[ALARM_BYTES];
@@ -76,9 +85,11 @@ static int follow(struct client *client, const char *socket, const char *data,
 
 	for (size_t i = 0; i < accounts->count; i++)
 		nightly_add(&nightly, accounts->site[i], accounts->name[i]);
-	while ((answers = look(client, signals)) >= 0 && !is_told(signals, 0)) {
+	while ((answers = look(client, signals, upgrade)) >= 0 && !is_told(signals, 0)) {
 		const char *text =
 			answers ? nightly_alarm(&nightly) : "database: the server does not answer";
+		if (!*text && upgrade == UPGRADE_UNFINISHED)
+			text = UNFINISHED;
 		if (strcmp(text, alarm) != 0)
 			worker_alarm(text, answers == 0);
 		snprintf(alarm, sizeof(alarm), "%s", text);
@@ -88,6 +99,24 @@ static int follow(struct client *client, const char *socket, const char *data,
 	}
 	nightly_stop(&nightly);
 	return answers < 0 ? -1 : 0;
+}
+
+/* Call it once the server responds. A stop signal ends the process here: the next one starts over. */
+static enum upgrade_state finish_upgrade(const char *socket, const char *data)
+{
+	char directory[PATH_MAX / 2];
+	sigset_t none, blocked;
+
+	snprintf(directory, sizeof(directory), "%s" SERVER_FOLDER, data);
+	const enum upgrade_state state = upgrade_state(directory);
+	if (state != UPGRADE_UNFINISHED)
+		return state;
+	worker_ready();
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, &blocked);
+	const int result = upgrade_finish(directory, socket);
+	sigprocmask(SIG_SETMASK, &blocked, NULL);
+	return result < 0 ? state : UPGRADE_NONE;
 }
 
 /* One connection, to its end: 0 if told to stop. */
@@ -100,6 +129,7 @@ static int look_after(const char *socket, const char *data, struct site_accounts
 		return -1;
 	bool all;
 	int result = accounts_find(&client, accounts, signals, &all);
+	const enum upgrade_state upgrade = result > 0 ? finish_upgrade(socket, data) : UPGRADE_NONE;
 	/* Who waits for a server that has just begun would wait longer: nobody is let in during
 	 * these statements. */
 	if (all) {
@@ -114,7 +144,7 @@ static int look_after(const char *socket, const char *data, struct site_accounts
 		for (int ms = 0; ms < LOOK_MS && !publish_names(data, accounts); ms += SHARE_MS)
 			is_told(signals, SHARE_MS);
 		worker_ready();
-		result = follow(&client, socket, data, accounts, signals);
+		result = follow(&client, socket, data, accounts, signals, upgrade);
 	}
 	/* The server waits for this at its own end, and the next server for that. */
 	if (result == 0)

@@ -17,6 +17,9 @@ import tty
 import pytest
 
 from supervised import BINARY, TOP, wait_for
+from unpacked import needs_programs
+
+pytestmark = needs_programs
 
 SITES = ("a.example", "b.example")
 USERS = {"a.example": 1001, "b.example": 1002}
@@ -117,14 +120,14 @@ class Databases:
     def client(self, site, secret=None):
         published = self.shares / site / ".database/name"
         name = published.read_text().strip() if published.exists() else site
-        return ["mariadb", "--no-defaults", f"--socket={SOCKET}", f"--user={name}", f"--password={secret or password(site)}", "-N", name]
+        return ["mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", f"--user={name}", f"--password={secret or password(site)}", "-N", name]
 
     def ask(self, site, statement, secret=None):
         done = self.run(*self.client(site, secret), "-e", statement)
         return done.stdout.strip() or done.stderr
 
     def as_root(self, statement):
-        return self.run("mariadb", "--no-defaults", f"--socket={SOCKET}", "-N", "-e", statement).stdout.strip()
+        return self.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-N", "-e", statement).stdout.strip()
 
     def stop(self):
         for process in reversed(self.processes):
@@ -223,7 +226,7 @@ def test_a_dump_of_each_night_is_kept_for_a_week(databases):
 
 def test_a_site_gets_its_password_back(databases):
     """With the next server, whatever became of it: but those who wait for that one come first."""
-    databases.run("mariadb", "--no-defaults", f"--socket={SOCKET}", "-e", "ALTER USER 'b.example' IDENTIFIED BY 'lost'")
+    databases.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-e", "ALTER USER 'b.example' IDENTIFIED BY 'lost'")
     assert "Access denied" in databases.ask("b.example", "SELECT 7")
     databases.start("third", "nsenter", "-t", str(databases.processes[0].pid), "-m", BINARY, "worker", "database", "tend",
                     SOCKET, str(databases.shares), *SITES)
@@ -297,7 +300,7 @@ def test_a_server_is_loaded_before_its_node_is_to_serve(tmp_path):
         wait_for("somebody asks for the lock", lambda: select.select([kernel], [], [], 0)[0])
         assert not any((tmp_path / "place").iterdir())
         os.write(kernel, GRANTED)
-        wait_for("it answers", lambda: databases.run("mariadb", "--no-defaults", f"--socket={SOCKET}", "-e", "SELECT 1").returncode == 0)
+        wait_for("it answers", lambda: databases.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-e", "SELECT 1").returncode == 0)
     finally:
         databases.stop()
         os.close(kernel)

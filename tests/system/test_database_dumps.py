@@ -12,11 +12,11 @@ import subprocess
 import pytest
 
 from supervised import BINARY, wait_for
-from test_database import SITES, SOCKET, Databases
+from test_database import SITES, SOCKET, Databases, pytestmark  # noqa: F401
 
 A, B = SITES
 NAMES = {A: "a_example", B: "b_example"}
-ROOT = ("mariadb", "--no-defaults", f"--socket={SOCKET}", "--default-character-set=utf8mb4")
+ROOT = ("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "--default-character-set=utf8mb4")
 
 
 @pytest.fixture(scope="module", name="server")

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from supervised import BINARY, wait_for
-from test_database import SOCKET, Databases
+from test_database import SOCKET, Databases, pytestmark  # noqa: F401
 
 DISK_MIB = 640
 GOOD, OLD = "a.example", "b.example"

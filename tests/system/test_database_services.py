@@ -46,7 +46,7 @@ def test_a_new_site_gets_its_database_and_is_held_to_its_limits():
             return s.in_network("/usr/bin/python3", "-c", FASTCGI_CLIENT, "127.0.0.1", "127.0.0.2", "/srv/a.example/name.php", "30").stdout
 
         def ask(statement):
-            done = s.in_network("mariadb", "--no-defaults", "--socket=/run/mariadb.sock", "-N", "-e", statement)
+            done = s.in_network("mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-N", "-e", statement)
             return done.stdout + done.stderr
 
         # Its pages do not wait for a server, which may be of the earlier release.

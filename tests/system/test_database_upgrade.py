@@ -1,75 +1,200 @@
-"""What becomes of the databases when their machine is started with another MariaDB: the shipped service, in its cage, with the real server."""
+"""From the image's older MariaDB to its newest: real servers and files, under the shipped services in their sandboxes."""
 
+import concurrent.futures
+import gzip
 import os
 import pathlib
 import re
-import signal
-import shutil
 import subprocess
-import sys
 
 import pytest
 
-from supervised import SANITIZED, TOP, Supervised, wait_for
+import lease_cluster
+from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Supervised, shipped_service, wait_for
+from test_members import keygen
+from test_sandbox import NOTHING, without
+from unpacked import CACHE, Debs, needs_programs
 
-sys.path.insert(0, os.path.join(TOP, "image"))
-from baking import mariadb  # noqa: E402 pylint: disable=wrong-import-position
+pytestmark = [needs_programs, pytest.mark.skipif(SANITIZED, reason="its filter holds no calls of a sanitizer")]
 
-pytestmark = [
-    pytest.mark.skipif(os.geteuid() != 0, reason="the service has a user of its own"),
-    pytest.mark.skipif(SANITIZED, reason="its filter holds no calls of a sanitizer"),
-]
+OLD, NEW = "10.11", "11.8"
+CLIENT = ("mariadb", "--no-defaults", "--skip-ssl", "-N")
+SITE = """
+CREATE DATABASE shop; USE shop; CREATE USER shop IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO shop;
+CREATE TABLE orders (word VARCHAR(9)) CHARSET utf8mb4; INSERT INTO orders VALUES ('old');
+CREATE TABLE history (n INT) WITH SYSTEM VERSIONING; INSERT INTO history VALUES (1); UPDATE history SET n = 2;
+CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE VIEW seen AS SELECT n, seven() FROM history;
+CREATE TABLE ticks (n INT); CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES (1);
+"""
 
-USER = 804
-# Of the machine and the cluster: not here. limit-nofile: more than some machines allow.
-SHARED = "/usr/share/mysql"
-ELSEWHERE = r"(?m)^(requires|wants|when|standby|template|listen|listen-from|devices|limit-nofile) = .*\n"
+
+@pytest.fixture(autouse=True)
+def private_run(monkeypatch):
+    class Machine(Supervised):
+        def __enter__(self):
+            self.wrap += ["sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh"]
+            self.write("services/database/mariadb.cnf.in", Cluster.settings)
+            return super().__enter__()
+    monkeypatch.setattr(lease_cluster, "Supervised", Machine)
 
 
-class Server(Supervised):
-    def __init__(self):
-        super().__init__({}, "mariadb", namespace=True)
-        # As an image has it.
-        shared = pathlib.Path(shutil.copytree(SHARED, self.path("shared")))
-        (shared / "upgrade.sql").write_bytes(mariadb.upgrade_statements("/usr/bin/mariadb-upgrade"))
-        self.prefix = ["--mount", "sh", "-c", f'mount --bind {shared} {SHARED} && exec "$@"', "sh"]
-        self.place = pathlib.Path(self.directory, "place")
-        self.place.mkdir(mode=0o700)
-        os.chown(self.place, USER, USER)
+class Cluster(lease_cluster.LeaseCluster):
+    """Data nodes with the files of the old server. There is no lock manager: the lease waits for the server's end."""
+    settings = ""
+
+    def __init__(self, *nodes, folder="services/database"):
+        super().__init__({**dict.fromkeys(nodes, "data"), "php1": "php"}, {"db": ("data", "data1")}, voters=["php1"],
+                         options="database = db", secrets=f"database-key = {keygen()['secret-key']}\n")
+        self.folder = pathlib.Path(TOP, folder)
+
+    def __enter__(self):
+        super().__enter__()
+        self.place = self.directory / ".database"
         self.version = self.place / "version"
-        service, settings = (pathlib.Path(TOP, "services/database", name).read_text(encoding="utf-8").replace("/data/.database", str(self.place))
-                             for name in ("mariadb@.service", "mariadb.cnf.in"))
-        self.write("mariadb.cnf", settings.replace("/run/mariadb.sock", str(self.place / "socket")) + "skip-networking\n")
-        service = re.sub(ELSEWHERE, "", service).replace("/dev/dlm_database", "none").replace("%i", "db")
-        self.write("services/mariadb.service", service.replace("/run/mariadb.cnf", os.path.join(self.config, "mariadb.cnf")))
+        Cluster.settings = (self.folder / "mariadb.cnf.in").read_text().replace("/data", str(self.directory))
+        (self.place / "files").mkdir(parents=True)
+        debs = Debs(CACHE, "old-mariadb", ["mariadb-server-core"], release=12)
+        statements = "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket='root';\n" + "".join(
+            pathlib.Path(debs.find(f"/usr/share/mysql/mysql_{name}.sql")[0]).read_text()
+            for name in ("system_tables", "performance_tables", "system_tables_data"))
+        subprocess.run([f"/usr/lib/mariadb/{OLD}/mariadbd", "--no-defaults", "--bootstrap", "--user=root", f"--datadir={self.place}/files",
+                        f"--lc-messages-dir=/usr/lib/mariadb/{OLD}", "--innodb-log-file-size=32M"], input=statements, text=True, check=True)
+        self.version.write_text(f"{OLD} 5\n")
+        subprocess.run(["chown", "-R", "804:804", self.place], check=True)
+        self.start()
+        self.ask(SITE)
+        return self
 
-    def ask(self, statement):
-        """As soon as it answers."""
-        command = ["mariadb", "--no-defaults", f"--socket={self.place / 'socket'}", "-N", "-e"]
-        wait_for("the server", lambda: subprocess.run([*command, "SELECT 1"], capture_output=True, check=False).returncode == 0)
-        return subprocess.run([*command, statement], capture_output=True, text=True, check=True).stdout.split()
+    def __exit__(self, *error):
+        for node in self.nodes.values():
+            if node.alive and error[0]:
+                print(node.supervised.messages())
+        super().__exit__(*error)
 
-    def start_with(self, version):
-        """As if that one had had the files."""
-        assert self.ctl("stop", "mariadb").returncode == 0
-        self.version.write_text(version)
-        self.ctl("start", "mariadb")
+    def services(self, node):
+        services = {"gossip": super().services(node)["gossip"]}
+        if node.role != "data":
+            return services
+        texts = {"mariadb@": without((self.folder / "mariadb@.service").read_text(), "wants", "devices", "limit-nofile"),
+                 "database-place": without(shipped_service("database-place"), "requires", "stop").replace("/dev ", "/dev/null ")
+                 + "success-exit = 1\n",
+                 "database-tend@": shipped_service("database-tend@").replace("/etc ", f"/etc {self.directory.parent} "),
+                 "database@": re.sub("(?m) database-limits.*", "", shipped_service("database@")),
+                 "network": NOTHING, "all": NOTHING + "wants = database@db\n"}
+        for name, text in texts.items():
+            text = re.sub(" unwaited| module@tcp_diag", "", text)
+            services[name] = text.replace("/dev/dlm_database", "none").replace(" /data", f" {self.directory}")
+        return services
+
+    def run(self, name, *command):
+        node = self.nodes[name].supervised
+        environment = {**os.environ, "SUPERVISOR_RUN": node.run, "SUPERVISOR_CONFIG": node.config}
+        return subprocess.run(["nsenter", "-t", str(node.main_pid()), "-m", "-n", *command], env=environment, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, check=False, timeout=3 * DEADLINE_S)
+
+    def ask(self, statement, node="data1"):
+        command = (*CLIENT, "--socket=/run/mariadb.sock", "-e")
+        wait_for("the server", lambda: self.run(node, *command, "DO 1").returncode == 0)
+        done = self.run(node, *command, statement)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.split()
+
+    def page(self, statement):
+        done = self.run("php1", *CLIENT, "--host=10.99.250.1", "-ushop", "-psecret", "shop", "-e", statement)
+        return done.stderr or done.stdout.split()
+
+    def upgrade(self, *options, node="data1"):
+        """With the agent's capabilities."""
+        return self.run(node, "setpriv", "--groups=804", "--bounding-set=-all,+dac_read_search", BINARY, "database", "upgrade", *options)
+
+    def assert_old(self):
+        assert self.ask("SELECT VERSION()")[0].startswith(OLD) and self.version.read_text() == f"{OLD} 5\n"
+
+    def assert_new(self, node="data1"):
+        assert self.ask("SELECT VERSION(), Show_create_routine_priv FROM mysql.db", node)[0].startswith(NEW)
+        assert self.version.read_text() == f"{NEW} {os.path.getsize('/usr/sbin/mariadbd')}\n"
+        assert self.ask("USE shop; CREATE TABLE new (word VARCHAR(9)) CHARSET utf8mb4 SELECT 'OLD' AS word; DELETE FROM ticks;"
+                        "SELECT orders.word FROM orders JOIN new USING (word); SELECT * FROM seen;"
+                        "SELECT @@innodb_snapshot_isolation, @@have_ssl, @@innodb_log_file_buffering, @@innodb_undo_tablespaces",
+                        node) == ["old", "2", "7", "0", "DISABLED", "1", "0"]
 
 
-def test_files_of_another_mariadb():
-    """An older one's are made ready before anybody is served, also after a power cut in the middle; a newer one's are left alone."""
-    with Server() as server:
-        # As 10.2 had it.
-        server.ask("CREATE DATABASE kept; CREATE TABLE kept.t SELECT 7; ALTER TABLE mysql.proc DROP COLUMN aggregate")
-        own = server.version.read_text()
+def test_nothing_changes_unless_all_is_well():
+    """A newer server upgraded the files at its first start, so a mere failover did what cannot be undone."""
+    with Cluster("data1") as cluster:
+        node = cluster.nodes["data1"].supervised
+        wait_for("the offer", lambda: "supervisor database upgrade" in node.status("database-tend@db")["why"])
+        asked = cluster.upgrade()
+        assert asked.returncode == 1 and "cannot be undone" in asked.stdout and "--yes" in asked.stderr
 
-        server.start_with("99.1 5\n")
-        wait_for("it says so", lambda: "is of MariaDB 99.1, which this image's 10.11 must not change" in server.status("mariadb")["why"])
-        assert server.version.read_text() == "99.1 5\n"
+        cluster.ask("CREATE TABLE shop.broken (n INT); ALTER TABLE shop.broken DISCARD TABLESPACE")
+        assert "the dump of shop has failed" in cluster.upgrade("--yes").stderr
+        assert not list(cluster.directory.glob(".before-upgrade*"))
+        cluster.assert_old()
+        cluster.ask("DROP TABLE shop.broken")
 
-        server.start_with("10.2 5\n")
-        wait_for("it is at it", (server.place / "files/sys").exists)
-        os.kill(server.outside(server.status("mariadb")["pid"]), signal.SIGKILL)
-        assert server.ask("SELECT * FROM kept.t; SELECT COUNT(aggregate) >= 0 FROM mysql.proc") == ["7", "1"]
-        assert server.version.read_text() == own
-        assert server.state("mariadb") == "ready", "who made them ready has told of his own end"
+        cluster.stop("data1")
+        Cluster.settings += f"[mariadbd-{NEW}]\nremoved-option = 1\n"
+        cluster.start("data1")
+        cluster.assert_old()
+        assert "not upgraded: see" in cluster.upgrade("--yes").stderr
+        cluster.assert_old()
+
+        cluster.stop("data1")
+        cluster.version.write_text("99.1 5\n")
+        cluster.start("data1")
+        node = cluster.nodes["data1"].supervised
+        wait_for("the refusal", lambda: f"is of MariaDB 99.1, which this image's {NEW} must not change" in node.status("mariadb@db")["why"])
+        assert cluster.version.read_text() == "99.1 5\n"
+
+
+def test_a_power_cut_at_each_step():
+    """With a user's copies of the released service and settings."""
+    with Cluster("data1", folder="tests/system/released") as cluster:
+        def cut_after(what, condition):
+            wait_for(what, condition)
+            cluster.kill("data1")
+            cluster.start("data1")
+
+        (cluster.place / f"upgrade/from-{OLD}").touch()
+        cut_after("a row that is only in the log", lambda: cluster.ask("INSERT INTO shop.orders VALUES ('last') RETURNING 1"))
+        cut_after("the old server's last run", lambda: f"Starting MariaDB {OLD}" in cluster.nodes["data1"].supervised.messages()
+                  or cluster.version.read_text().startswith(NEW))
+        cut_after("the new version", lambda: cluster.version.read_text().startswith(NEW))
+        cut_after("half of the statements", lambda: cluster.ask("SHOW GLOBAL STATUS WHERE Variable_name = 'Com_alter_table' AND Value > 30")
+                  or cluster.version.read_text() != f"{NEW} 0\n")
+        assert cluster.ask("SELECT * FROM shop.orders") == ["old", "last"]
+        assert cluster.upgrade().returncode == 0
+        cluster.assert_new()
+
+
+@pytest.mark.timed("real leases")
+def test_pages_are_served_throughout():
+    """A system-versioned table appeared empty until the last step had rebuilt it."""
+    with Cluster("data1", "data2") as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        note = cluster.place / "upgrade/node-data2"
+        wait_for("its note", note.exists)
+        earlier = note.read_text()
+        cluster.stop("data2")
+        wait_for("a refusal", lambda: "data2 is not up" in cluster.upgrade().stderr)
+        cluster.start("data2")
+        spare = cluster.nodes["data2"].supervised
+        wait_for("the old server on standby", lambda: f"{OLD}/mariadbd" in subprocess.run(
+            ["ps", "-ww", "-o", "args", *map(str, spare.processes())], capture_output=True, text=True, check=False).stdout)
+        present = note.read_text()
+        note.write_text(earlier)  # as an older image leaves it
+        assert f"from an image with MariaDB {NEW}" in cluster.upgrade("--yes").stderr
+        note.write_text(present)
+        cluster.assert_old()
+
+        upgrade, pages = pool.submit(cluster.upgrade, "--yes"), 0
+        while not upgrade.done():
+            assert cluster.page("INSERT INTO orders VALUES ('page'); DO SLEEP(0.1); SELECT * FROM seen") == ["2", "7"]
+            pages += 1
+        assert upgrade.result().returncode == 0, upgrade.result().stderr
+        cluster.assert_new("data2")
+        wait_for("its event", lambda: cluster.ask("SELECT * FROM shop.ticks", "data2"))
+        assert cluster.page("SELECT COUNT(*) FROM orders") == [str(pages + 1)]
+        dump, = cluster.directory.glob(".before-upgrade-*/shop.sql.gz")
+        assert b"('old')" in gzip.decompress(dump.read_bytes())
+        assert "nothing to upgrade" in cluster.upgrade(node="data2").stdout
