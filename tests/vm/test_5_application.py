@@ -22,7 +22,7 @@ def test_a_wiki_is_written_and_read_while_machines_die(cluster, measured, tmp_pa
     with open(tmp_path / "wiki.tar.gz", "rb") as archive:
         cluster.feed("data1", ["fill", "a.example/wiki"], archive)
     writer, content = Writer(f"http://127.0.0.1:{cluster.port}/wiki/", PATIENCE_S), picture()
-    wait_for("the PHP machines see it", lambda: writer.ask("install.php")[0] == 200)
+    wait_for("the PHP machines see it", lambda: writer.ask("doku.php")[0] == 200)
     writer.install()
     writer.log_in()
     writer.upload("order.png", content)
