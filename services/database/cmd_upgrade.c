@@ -77,7 +77,7 @@ static int find_directories(struct plan *plan)
 	char *directory = dirname(files);
 	snprintf(plan->directory, sizeof(plan->directory), "%s", directory);
 	strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H%M%SZ", gmtime_r(&now, &utc));
-	snprintf(plan->dumps, sizeof(plan->dumps), "%s/.before-upgrade-%s", dirname(directory),
+	snprintf(plan->dumps, sizeof(plan->dumps), "%s" UPGRADE_DUMPS "%s", dirname(directory),
 		 stamp);
 	return 0;
 }

@@ -1,10 +1,14 @@
 #include "services/database/tend.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <time.h>
 
 #include "services/database/client.h"
 #include "services/database/dump.h"
@@ -12,6 +16,7 @@
 #include "services/database/name.h"
 #include "services/database/upgrade.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
@@ -27,6 +32,8 @@
 	"information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN "                       \
 	"('THREADS_CONNECTED','SLOW_QUERIES','QUESTIONS');\n"
 
+#define DAY_S	      (24L * 60 * 60)
+#define KEPT_DAYS     30
 #define SERVER_FOLDER "/.database"
 #define UNFINISHED \
 	"database: the upgrade of the tables has failed: see the log, and restart this service"
@@ -76,6 +83,32 @@ static bool publish_names(const char *data, const struct site_accounts *accounts
 	return there;
 }
 
+/* Looks once a day. A node has no shell with which the operator could remove them. */
+static void expire_upgrade_dumps(const char *data)
+{
+	static time_t next;
+	const time_t now = time(NULL);
+	char pattern[PATH_MAX];
+	struct stat st;
+	glob_t found;
+
+	if (now < next)
+		return;
+	next = now + DAY_S;
+	snprintf(pattern, sizeof(pattern), "%s" UPGRADE_DUMPS "*", data);
+	if (glob(pattern, 0, NULL, &found) != 0)
+		return;
+	for (char **path = found.gl_pathv; *path; path++) {
+		if (lstat(*path, &st) < 0 || now - st.st_mtime < KEPT_DAYS * DAY_S)
+			continue;
+		if (tree_remove(AT_FDCWD, *path) < 0)
+			log_warn("remove %s", *path);
+		else
+			log_info("removed %s, after %d days", *path, KEPT_DAYS);
+	}
+	globfree(&found);
+}
+
 static int follow(struct client *client, const char *socket, const char *data,
 		  const struct site_accounts *accounts, int signals, enum upgrade_state upgrade)
 {
@@ -94,6 +127,8 @@ static int follow(struct client *client, const char *socket, const char *data,
 			worker_alarm(text, answers == 0);
 		snprintf(alarm, sizeof(alarm), "%s", text);
 		publish_names(data, accounts);
+		if (answers && upgrade != UPGRADE_UNFINISHED)
+			expire_upgrade_dumps(data);
 		if (nightly_run(&nightly, signals, LOOK_MS))
 			break;
 	}

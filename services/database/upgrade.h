@@ -19,7 +19,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define SERVER "/usr/sbin/mariadbd"
+#define SERVER	      "/usr/sbin/mariadbd"
+#define UPGRADE_DUMPS "/.before-upgrade-" /* and the time: a folder beside the server's */
 
 struct server_version {
 	char number[16]; /* MAJOR.MINOR; "": unreadable */

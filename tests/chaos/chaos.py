@@ -294,6 +294,8 @@ class Chaos:
         """(fault, hold, peace), each when the one before is over. Upgrades do not count against the minutes."""
         options = self.options
         yield from self.upgrades(upgrade.BEFORE_THE_FAULTS)
+        if options.upgrade_from:
+            yield upgrade.names_exchanged(), 0, 1
         end = time.monotonic() + options.minutes * 60
         chosen = faults.in_order(options.seed, options.fault) if options.fault else faults.schedule(options.seed, options.families)
         yield from itertools.takewhile(lambda _: time.monotonic() < end, chosen)

@@ -57,6 +57,17 @@ def upgraded(node):
     return faults.Fault(f"{node} is upgraded", [node], lambda c: c.upgrade(node), hold=(0, 0), unnoticed=True)
 
 
+def names_exchanged():
+    """Linux 6.1 and a stock 6.12 hash non-ASCII names differently in a directory's index. The names are long, so that there is an index."""
+    def do(cluster):
+        names = [f"größe-{number}-{'x' * 150}" for number in range(40)]
+        for writer in faults.DATA:
+            cluster.send(writer, f"a.example/of-{writer}", dict.fromkeys(names, b"found"))
+            for name in names[::8]:
+                assert cluster.read(faults.other_data(writer), f"/data/a.example/of-{writer}/{name}") == "found"
+    return faults.Fault("each data node reads the other's files", [], do, hold=(0, 0), unnoticed=True)
+
+
 def database_upgraded():
     def is_home(cluster):
         nodes.wait_for("the database at home", lambda: cluster.service("data2", "database-tend@db")["state"] == "ready", faults.HEAL_S)

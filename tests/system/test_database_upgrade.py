@@ -23,6 +23,9 @@ SITE = """
 CREATE DATABASE shop; USE shop; CREATE USER shop IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO shop;
 CREATE TABLE orders (word VARCHAR(9)) CHARSET utf8mb4; INSERT INTO orders VALUES ('old');
 CREATE TABLE history (n INT) WITH SYSTEM VERSIONING; INSERT INTO history VALUES (1); UPDATE history SET n = 2;
+CREATE TABLE `x`` FORCE;
+DROP DATABASE shop;
+'é` (n INT) WITH SYSTEM VERSIONING;
 CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE VIEW seen AS SELECT n, seven() FROM history;
 CREATE TABLE ticks (n INT); CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES (1);
 """
@@ -198,3 +201,11 @@ def test_pages_are_served_throughout():
         dump, = cluster.directory.glob(".before-upgrade-*/shop.sql.gz")
         assert b"('old')" in gzip.decompress(dump.read_bytes())
         assert "nothing to upgrade" in cluster.upgrade(node="data2").stdout
+        assert not (cluster.place / "upgrade/first.sql").exists(), "a table's name has broken the rebuild"
+
+        expired = cluster.directory / ".before-upgrade-2000"
+        (expired / "content").mkdir(parents=True)
+        os.utime(expired, (1, 1))
+        spare.ctl("restart", "database-tend@db")
+        wait_for("old dumps are removed", lambda: not expired.exists())
+        assert dump.exists()
