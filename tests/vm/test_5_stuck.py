@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import re
+import signal
 import threading
 import time
 
@@ -44,7 +45,10 @@ def files_of(node):
 def troubled(cluster):
     cluster.wait_home()
     before = visits(cluster)
-    at_once(*(lambda node=node: cluster.demo("kill", node) for node in of_role("data")))
+    for node in of_role("data"):  # both at once: the demo refuses a second command while one runs
+        cluster.state.process(node).send(signal.SIGSTOP)
+    for node in of_role("data"):
+        cluster.demo("kill", node)
     for node in of_role("data"):
         cluster.configure(node, files_of(node))
         cluster.demo("start", node)
