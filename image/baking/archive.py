@@ -45,7 +45,11 @@ def is_older(first: str, second: str) -> bool:
     return first != second and subprocess.run(["dpkg", "--compare-versions", first, "lt", second], check=False).returncode == 0
 
 
-VERSION_ORDER = functools.cmp_to_key(lambda first, second: -1 if is_older(str(first), str(second)) else 1)
+def _compare(first: str, second: str) -> int:
+    return is_older(second, first) - is_older(first, second)
+
+
+VERSION_ORDER = functools.cmp_to_key(_compare)
 
 
 def _host_sources(*options: str) -> list[list[str]]:

@@ -69,10 +69,14 @@ def names_exchanged():
 
 
 def database_upgraded():
-    def is_home(cluster):
+    def wait_home(cluster):
         nodes.wait_for("the database at home", lambda: cluster.service("data2", "database-tend@db")["state"] == "ready", faults.HEAL_S)
 
     def do(cluster):
-        is_home(cluster)
+        wait_home(cluster)
         print(cluster.do("data2", "database", "upgrade", "--yes", timeout=1800), flush=True)
-    return faults.Fault("MariaDB is upgraded", list(faults.DATA), do, is_home, hold=(0, 0), unnoticed=True)
+
+    def move_home(cluster):
+        cluster.do("data1", "lease", "move", "db", "data2", timeout=faults.HEAL_S)
+        wait_home(cluster)
+    return faults.Fault("MariaDB is upgraded", list(faults.DATA), do, move_home, hold=(0, 0), unnoticed=True)

@@ -120,7 +120,8 @@ class Databases:
     def client(self, site, secret=None):
         published = self.shares / site / ".database/name"
         name = published.read_text().strip() if published.exists() else site
-        return ["mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", f"--user={name}", f"--password={secret or password(site)}", "-N", name]
+        return ["mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", f"--user={name}", f"--password={secret or password(site)}",
+                "-N", name]
 
     def ask(self, site, statement, secret=None):
         done = self.run(*self.client(site, secret), "-e", statement)
@@ -300,7 +301,8 @@ def test_a_server_is_loaded_before_its_node_is_to_serve(tmp_path):
         wait_for("somebody asks for the lock", lambda: select.select([kernel], [], [], 0)[0])
         assert not any((tmp_path / "place").iterdir())
         os.write(kernel, GRANTED)
-        wait_for("it answers", lambda: databases.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-e", "SELECT 1").returncode == 0)
+        wait_for("it answers",
+                 lambda: databases.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-e", "SELECT 1").returncode == 0)
     finally:
         databases.stop()
         os.close(kernel)

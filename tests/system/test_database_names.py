@@ -69,7 +69,8 @@ def test_a_name_survives_a_server_of_the_earlier_release(upgraded):
 def test_a_new_site_does_not_wait_for_the_time_zones(upgraded):
     """Their tables are locked while they are loaded, which takes a minute on an emulated machine."""
     (upgraded.shares / "late.example").mkdir()
-    upgraded.start("loader", "nsenter", "-t", str(upgraded.processes[0].pid), "-m", "mariadb", "--no-defaults", "--skip-ssl", f"--socket={SOCKET}", "-e",
+    upgraded.start("loader", "nsenter", "-t", str(upgraded.processes[0].pid), "-m", "mariadb", "--no-defaults", "--skip-ssl",
+                   f"--socket={SOCKET}", "-e",
                    "LOCK TABLES mysql.time_zone WRITE; DO SLEEP(600)")
     loader = upgraded.processes.pop()
     try:
