@@ -153,7 +153,7 @@ class Cluster:
             self.app_share = application.share_of(self.app, self.build, say)
             self.shares.append(self.app_share)
         if self._names_php_versions():
-            if not self.site and self.app_share.name != OLD_PHP_SITE:
+            if not self.site and os.path.dirname(self.app) == application.KNOWN:
                 self.shares.append(Share(OLD_PHP_SITE, os.path.join(SITE, OLD_PHP_SITE)))
             line = f"php-version = {php.versions()[0].number}"
             self.shares = [dataclasses.replace(share, lines=(*share.lines, line)) if share.name == OLD_PHP_SITE and share != self.app_share else share

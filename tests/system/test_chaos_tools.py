@@ -48,7 +48,7 @@ def test_faults_meet_both_releases_in_each_role_and_all_are_upgraded_in_the_end(
     before = names[:names.index("power cut of data1")]
     for role in (faults.DATA, faults.PHP, faults.WEB):
         assert sum(f"{node} is upgraded" in before for node in role) == 1
-    assert sorted(names) == sorted(["power cut of data1", *(f"{node} is upgraded" for node in faults.NODES)])
+    assert sorted(names) == sorted(["power cut of data1", "each data node reads the other's files", *(f"{node} is upgraded" for node in faults.NODES)])
 
 
 def test_a_release_that_is_not_there_is_refused(capsys):

@@ -53,7 +53,7 @@ def keygen():
 @pytest.fixture
 def directory(tmp_path):
     """A configuration directory with the demo's cluster, this node being php1."""
-    text = "cluster = demo\nvoters = data1 data2 php1 php2 web1\n"
+    text = "cluster = demo\nvoters = data1 data2 php1 php2 web1\nphp-version = 8.4\n"
     for name, role, octet, more in NODES:
         keys = keygen()
         text += f"[node {name}]\nrole = {role}\naddress = 10.77.0.{octet}/24\nkey = {keys['key']}\n{more}\n"

@@ -99,7 +99,7 @@ def test_rules_become_lines_of_a_site_that_are_right(tmp_path):
     assert (done.returncode, done.stdout, done.stderr) == (0, LINES, "")
     assert json.loads(import_rules(tmp_path, HTACCESS, "--json").stdout) == {"site": LINES, "left": []}
     cluster = CLUSTER.format(key=keygen()["key"]).replace(SHARE, "www.shop.example")
-    (tmp_path / "cluster.conf").write_text(cluster + done.stdout)
+    (tmp_path / "cluster.conf").write_text("php-version = 8.4\n" + cluster + done.stdout)
     checked = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
     assert (checked.returncode, checked.stderr) == (0, "")
 
