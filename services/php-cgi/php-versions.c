@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -84,8 +83,8 @@ static enum location move(int loop, const char *directory, enum location wanted)
 	const enum location found = is_disk(backing.lo_device) ? ON_DISK : IN_MEMORY;
 	if (found == wanted || (wanted == ON_DISK && !has_room(directory, bytes)))
 		return found;
-	const int file = wanted == ON_DISK ? open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600)
-					   : memfd_create("php", MFD_CLOEXEC);
+	const int file = open(wanted == ON_DISK ? directory : IMAGE_PART_FILES,
+			      O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	if (file < 0)
 		return FAILED;
 	const int result = change_backing_file(loop, file, bytes);
@@ -110,7 +109,7 @@ static void place_versions(const struct cluster *cluster, const char *directory)
 		if (found == FAILED) {
 			text = "failed";
 			snprintf(alarm, sizeof(alarm),
-				 "cannot move PHP %s %s the cache disk: %s. Check that disk, and "
+				 "cache-disk: cannot move PHP %s %s it: %s. Check that disk, and "
 				 "reboot this node",
 				 version->number, used ? "from" : "to", strerror(errno));
 			log_warnx("%s", alarm);

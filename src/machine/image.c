@@ -19,7 +19,6 @@
 
 #define USR	    "/image/usr"
 #define MEMORY	    "/image/memory"
-#define PARTS	    "/image/parts"
 #define BLOCK_BYTES 4096 /* a page, to which the file is padded */
 
 size_t image_machine_mib(const char *zoneinfo, size_t page_bytes)
@@ -97,13 +96,13 @@ static int mount_packed(const char *path, unsigned number, const char *where)
 static void mount_parts(void)
 {
 	char path[PATH_MAX], where[PATH_MAX];
-	DIR *parts = opendir(PARTS);
+	DIR *parts = opendir(IMAGE_PART_FILES);
 	unsigned number = 1;
 
 	if (!parts)
 		return;
 	for (const struct dirent *part = NULL; (part = readdir(parts));) {
-		snprintf(path, sizeof(path), PARTS "/%s", part->d_name);
+		snprintf(path, sizeof(path), IMAGE_PART_FILES "/%s", part->d_name);
 		snprintf(where, sizeof(where), IMAGE_PARTS "/%s", part->d_name);
 		if (part->d_name[0] != '.' && mount_packed(path, number++, where) == 0)
 			unlink(path);

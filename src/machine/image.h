@@ -14,7 +14,8 @@
 
 #include <stddef.h>
 
-#define IMAGE_PARTS "/usr/lib/parts"
+#define IMAGE_PART_FILES "/image/parts"
+#define IMAGE_PARTS	 "/usr/lib/parts"
 
 /* Once, when /dev, /proc and /sys are mounted, and before any file below /usr is used. Says what is
  * wrong, first of all that the machine is too small. */
