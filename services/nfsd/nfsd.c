@@ -24,9 +24,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "services/nfsd/exports.h"
@@ -49,6 +51,8 @@
 #define PORT	       2049
 #define BACKLOG	       64
 #define BLOCK_BYTES    "1048576"
+#define BUFFERS_BYTES  ((size_t)(SERVING_THREADS + 4) << 20) /* a block each, and a margin */
+#define MEMORY_TRIES   5
 #define VERSIONS       "-2 -3 +4 -4.0 +4.1 +4.2\n"
 #define READ_MS	       500   /* in order, to read what has come in: the rest is the next server's */
 #define ANSWER_MS      5000  /* and to answer it; the end of the threads waits for that as well */
@@ -175,6 +179,42 @@ static int give_socket(struct in_addr address)
 	return result;
 }
 
+/* Makes the kernel reclaim that much, and leaves it free. */
+static void free_memory(size_t bytes)
+{
+	void *pages = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+			   MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+
+	if (pages != MAP_FAILED)
+		munmap(pages, bytes);
+}
+
+/*
+ * Linux 6.12 takes each thread's buffer from free memory only, and does not reclaim any for it
+ * (net/sunrpc/svc.c, svc_init_buffer()). A node that has run for a while has its memory in the page
+ * cache. After a failure the threads that did start remain.
+ */
+static int create_threads(struct in_addr address)
+{
+	char threads[16];
+	struct sysinfo memory;
+
+	snprintf(threads, sizeof(threads), "%d\n", SERVING_THREADS);
+	if (sysinfo(&memory) == 0 && memory.freeram < memory.totalram / 8)
+		free_memory(BUFFERS_BYTES);
+	for (size_t try = 1;; try++) {
+		if (!server_exists() && give_socket(address) < 0)
+			return -1;
+		if (kernel_file_write(CONTROL "/threads", threads) == 0)
+			return 0;
+		const bool again = errno == ENOMEM && try < MEMORY_TRIES;
+		log_warn("start %d threads", SERVING_THREADS);
+		if (!again)
+			return -1;
+		free_memory(try * BUFFERS_BYTES);
+	}
+}
+
 /*
  * Starts the threads. The kernel then looks for nfs-clients@NAME, for a second; if it does not find
  * it, nobody's locks could be reclaimed later, and it says so only in its log. The pipe that it
@@ -182,11 +222,8 @@ static int give_socket(struct in_addr address)
  */
 static int start_threads(struct in_addr address)
 {
-	char threads[16];
-
-	snprintf(threads, sizeof(threads), "%d\n", SERVING_THREADS);
 	for (int try = 1; try <= RECORDS_TRIES; try++) {
-		if (give_socket(address) < 0 || write_control("threads", threads) < 0)
+		if (create_threads(address) < 0)
 			return -1;
 		if (access(PIPE_DIRECTORY "/nfsd/cld", F_OK) == 0)
 			return 0;

@@ -28,6 +28,7 @@ int kernel_file_write(const char *path, const char *text)
 
 int kernel_file_writef(const char *text, const char *path_fmt, ...)
 {
+	const int shown = (int)strcspn(text, "\n"); /* a status shows one line of a message */
 	char path[PATH_MAX];
 	va_list ap;
 
@@ -36,11 +37,11 @@ int kernel_file_writef(const char *text, const char *path_fmt, ...)
 	va_end(ap);
 	if (n < 0 || (size_t)n >= sizeof(path)) {
 		errno = ENAMETOOLONG;
-		log_warn("write \"%s\" to %s", text, path_fmt);
+		log_warn("write \"%.*s\" to %s", shown, text, path_fmt);
 		return -1;
 	}
 	if (kernel_file_write(path, text) == 0)
 		return 0;
-	log_warn("write \"%s\" to %s", text, path);
+	log_warn("write \"%.*s\" to %s", shown, text, path);
 	return -1;
 }

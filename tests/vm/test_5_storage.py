@@ -23,9 +23,10 @@ def with_trouble(node):
     trouble = "kind = daemon\nstart = /usr/share/supervisor/site/trouble {}\nrestart = never\ncapabilities = all\n"
     with open(os.path.join(TOP, "profiles/data.profile"), encoding="utf-8") as file:
         profile = re.sub(r"(?m)^watchdog = .*", f"watchdog = {WATCHDOG_S}s", file.read())
-    return {"profiles/data.profile": re.sub(r"(?m)^services = ", "services = freeze fill hold discard ", profile),
+    return {"profiles/data.profile": re.sub(r"(?m)^services = ", "services = freeze fill hold discard cache ", profile),
             "services/freeze.service": trouble.format("freeze"),
             "services/fill.service": trouble.format(f"fill /data/{share_of(node)}"),
+            "services/cache.service": trouble.format("cache /data/sparse"),
             "services/hold.service": trouble.format("hold /data/a.example/orphan"),
             "services/discard.service": trouble.format("discard /data/a.example/orphan")}
 
@@ -244,7 +245,7 @@ def test_the_last_survivor_goes_on_by_itself_and_the_other_one_waits_for_it(clus
     before = visits(cluster)
     cluster.demo("kill", "data1")
     for node in of_role("data"):
-        cluster.configure(node, with_trouble(node))  # for the next three tests
+        cluster.configure(node, with_trouble(node))  # for the next four tests
     # What is on this disk is not the last that was written.
     cluster.demo("start", "data2")
     wait_for("data2 waits", lambda: waits_to_write(cluster, "data2"))
@@ -265,6 +266,20 @@ def test_a_deleted_file_is_written_all_the_same_for_the_other_machine_that_has_i
     make_trouble(cluster, "data2", "hold", "open")
     make_trouble(cluster, "data1", "discard", "deleted")
     assert "it holds: last words" in make_trouble(cluster, "data2", "hold", "it holds")
+
+
+def test_a_data_node_whose_page_cache_is_full_takes_over(cluster):
+    """Linux 6.12 refused to start nfsd's threads with ENOMEM, and the sites of the other node stayed down."""
+    cluster.wait_home()
+    before, starts = visits(cluster), cluster.service("data2", "nfsd@nfs-a")["starts"]
+    make_trouble(cluster, "data2", "cache", "cached")
+    cluster.do("data2", "lease", "move", "nfs-a", "data2", timeout=DEADLINE_S)
+    wait_for("data2 serves", lambda: cluster.service("data2", "serve@nfs-a")["state"] == "ready")
+    assert cluster.service("data2", "nfsd@nfs-a")["starts"] == starts + 1, cluster.do("data2", "log", "nfsd@nfs-a")
+    count_on(cluster, before)
+    cluster.do("data2", "stop", "cache")
+    wait_for("the order is taken", lambda: cluster.ctl("data2", "lease", "move", "nfs-a", "data1").code == 0)
+    cluster.wait_home()
 
 
 def fill_up(cluster):

@@ -15,6 +15,7 @@
  *   discard  writes a line into the file that comes next, and deletes it with no flush
  *   block    begins a write into the file that comes next, from memory that never arrives: the
  *            file stays locked, and whoever else writes to it waits in the kernel for ever
+ *   cache    fills the page cache with a sparse file, whose name comes next
  *   usage    sets the quota usage of the user that comes next to the bytes and files after that
  *   opener   opens each file handle that a maker sends, below the directory that comes next
  *   maker    makes and removes directories below the directory that comes next, and sends their
@@ -388,6 +389,22 @@ static void maker(const char *directory, const char *address)
 	printf("ended: %d rounds, %d opened before their removal\n", HANDLE_ROUNDS, won);
 }
 
+static void fill_cache(const char *path)
+{
+	const size_t bytes = (size_t)sysconf(_SC_PHYS_PAGES) * 4096;
+	const int fd = open(path, O_RDWR | O_CREAT, 0600);
+	static char block[1 << 20];
+
+	if (fd < 0 || ftruncate(fd, (off_t)bytes) < 0) {
+		perror(path);
+		return;
+	}
+	while (read(fd, block, sizeof(block)) > 0)
+		continue;
+	unlink(path);
+	puts("cached");
+}
+
 int main(int argc, char **argv)
 {
 	sigset_t set;
@@ -419,6 +436,8 @@ int main(int argc, char **argv)
 			discard(argv[2]);
 		else if (strcmp(argv[1], "block") == 0 && argc > 2)
 			block(argv[2]);
+		else if (strcmp(argv[1], "cache") == 0 && argc > 2)
+			fill_cache(argv[2]);
 		else if (strcmp(argv[1], "usage") == 0 && argc > 4)
 			set_usage(argv + 2);
 		else if (strcmp(argv[1], "opener") == 0 && argc > 2)
