@@ -256,6 +256,12 @@ static int await_end(const struct plan *plan)
 				  plan->address);
 			return EXIT_NO;
 		}
+		if (state == UPGRADE_UNFINISHED && upgrade_has_failed(plan->directory)) {
+			log_warnx("the server runs, but not all tables are upgraded: see "
+				  "`supervisor log database-tend@%s` on its node",
+				  plan->address);
+			return EXIT_NO;
+		}
 		if (state == UPGRADE_UNFINISHED && before != state)
 			say("upgrading the tables");
 		before = state;

@@ -22,6 +22,7 @@
 #define CHECK	    "/usr/bin/mariadb-check"
 #define STATEMENTS  "/usr/share/mysql/upgrade.sql" /* image/baking/mariadb.py */
 #define FIRST_SQL   "first.sql"
+#define FAILED	    "failed"
 #define OPTIONS_MAX 64
 #define NOTE_BYTES  64
 #define AHEAD_BYTES (128 << 10) /* of more at a time the kernel may leave out the rest */
@@ -236,17 +237,23 @@ int upgrade_request(const char *directory, const char *first_sql)
 							       : write_note(directory, name, "");
 }
 
-static void remove_request(const char *directory, const struct server_version *files)
+static void remove_note(const char *directory, const char *name)
 {
 	const int notes = open_notes(directory);
-	char name[NOTE_BYTES];
 
 	if (notes < 0)
 		return;
-	snprintf(name, sizeof(name), "from-%s", files->number);
 	if ((unlinkat(notes, name, 0) < 0 && errno != ENOENT) || fsync(notes) < 0)
 		log_warn("remove %s/upgrade/%s", directory, name);
 	close(notes);
+}
+
+static void remove_request(const char *directory, const struct server_version *files)
+{
+	char name[NOTE_BYTES];
+
+	snprintf(name, sizeof(name), "from-%s", files->number);
+	remove_note(directory, name);
 }
 
 void upgrade_withdraw(const char *directory)
@@ -415,16 +422,26 @@ static bool check_tables(const char *place, const char *which, const char *datab
 	return client_ended_well(client_run(0, 1, check));
 }
 
+bool upgrade_has_failed(const char *directory)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/upgrade/" FAILED, directory);
+	return access(path, F_OK) == 0;
+}
+
 int upgrade_finish(const char *directory, const char *socket)
 {
 	struct server_version files = upgrade_files_version(directory);
 	char place[PATH_MAX];
 
 	snprintf(place, sizeof(place), "--socket=%s", socket);
+	remove_note(directory, FAILED);
 	worker_status("upgrading the tables to MariaDB %s", files.number);
 	if (!check_tables(place, "--databases", "mysql") || !change_own_tables(place) ||
 	    !check_tables(place, "--all-databases", "--skip-database=mysql")) {
 		log_warnx("not all tables are upgraded to MariaDB %s", files.number);
+		write_note(directory, FAILED, "");
 		return -1;
 	}
 	sync(); /* not all of the server's own tables have a log */

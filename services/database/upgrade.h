@@ -60,5 +60,7 @@ int upgrade_prepare(const char *loaded, const char *directory, const char *setti
 		    char *const option[]);
 /* Step 3, as the server's root. */
 int upgrade_finish(const char *directory, const char *socket);
+/* Whether the last upgrade_finish() has failed, on any node, and no other has begun. */
+bool upgrade_has_failed(const char *directory);
 
 #endif

@@ -150,6 +150,7 @@ def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converte
 
         assert sql("SELECT VERSION()")[0].startswith("10.11."), "the step that cannot be undone waits for the operator"
         wait_for("the database at home", lambda: cluster.service("data2", "database-tend@db")["state"] == "ready")
-        cluster.do("data2", "database", "upgrade", "--yes", timeout=1800)
+        upgrade = cluster.ctl("data2", "database", "upgrade", "--yes", timeout=1800)
+        assert upgrade.code == 0, upgrade.err + cluster.do("data1", "log", "database-tend@db")
         assert sql("SELECT VERSION()")[0].startswith("11.8.")
         assert sql("SELECT COUNT(*), SUM(id), (SELECT COUNT(*) FROM old) FROM orders") == ["500", "125250", "3"]
