@@ -65,8 +65,13 @@ static void look_again(struct prefork *prefork)
 		prefork->pause_ms += prefork->pause_ms / 2 + 1;
 }
 
-static bool is_at_work(const struct service_def *def)
+static bool is_at_work(const struct instance *instance)
 {
+	const struct service_def *def = instance->def;
+
+	/* A process that has not run since the stop signal is still in accept(2). When it runs, it takes a waiting client even if it has been killed. */
+	if (cgroup_signal_is_pending(instance->cgroup_fd, def->stop_signal))
+		return true;
 	for (size_t i = 0; i < def->listen_count; i++)
 		if (clients_accepted(&def->listen[i]) != 0)
 			return true;
@@ -80,7 +85,7 @@ void prefork_look(struct instance *instance)
 
 	prefork->look_at_ms = 0;
 	if (sv->service[instance->index].life.state == LIFE_STOPPING) {
-		if (is_at_work(instance->def))
+		if (is_at_work(instance))
 			look_again(prefork);
 		else if (cgroup_kill(instance->cgroup_fd) < 0)
 			log_warn("%s: kill its cgroup", instance->def->name);

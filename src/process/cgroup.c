@@ -604,6 +604,38 @@ int cgroup_signal(int cgroup_fd, int signal_number)
 	return each_process(cgroup_fd, signal_process, &s) < 0 ? -1 : s.count;
 }
 
+struct pending {
+	uint64_t mask;
+	bool found;
+};
+
+static uint64_t signal_set(const char *status, const char *field)
+{
+	const char *at = strstr(status, field);
+
+	return at ? strtoull(at + strlen(field), NULL, 16) : 0;
+}
+
+static bool look_for_pending(pid_t pid, void *context)
+{
+	struct pending *pending = context;
+	char path[32], status[4096];
+
+	snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+	small_file_read(AT_FDCWD, path, status, sizeof(status));
+	pending->found |= (signal_set(status, "\nShdPnd:") & ~signal_set(status, "\nSigBlk:") &
+			   pending->mask) != 0;
+	return !pending->found;
+}
+
+bool cgroup_signal_is_pending(int cgroup_fd, int signal_number)
+{
+	struct pending pending = {.mask = 1ULL << (signal_number - 1)};
+
+	each_process(cgroup_fd, look_for_pending, &pending);
+	return pending.found;
+}
+
 /* Before Linux 5.14: a process that forks while it is being read escapes one round, so go on until
  * a round finds nobody. */
 static int kill_each(int cgroup_fd)

@@ -102,6 +102,8 @@ bool cgroup_contains(int cgroup_fd, pid_t pid);
 bool cgroup_has_more(int cgroup_fd, pid_t than);
 /* Signals each process in it; returns how many, -1 with errno. */
 int cgroup_signal(int cgroup_fd, int signal_number);
+/* Whether a process in it has not received that signal yet, though it does not block it. */
+bool cgroup_signal_is_pending(int cgroup_fd, int signal_number);
 /* SIGKILL for everything in it, forks in flight included. 0 or -1 with errno. Emptiness is told by
  * cgroup.events. */
 int cgroup_kill(int cgroup_fd);

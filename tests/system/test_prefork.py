@@ -1,10 +1,13 @@
 """A program that makes its processes itself (`prefork`): told how many, ready with the first, each finishes what it does."""
 
 import os
+import pathlib
+import signal
 import subprocess
 import textwrap
+import time
 
-from supervised import BINARY, Supervised, wait_for
+from supervised import BINARY, Hung, Supervised, free_port, wait_for
 
 # Makes $WORKERS processes and a new one for each that ends, as php-cgi does. Each writes its pid to a file, and on SIGTERM
 # finishes what it does: another file says so.
@@ -71,6 +74,21 @@ def test_each_finishes_what_it_does(tmp_path):
         assert status["why"] == ""
         assert workers(tmp_path) == before, "a stopping service made a new process"
         assert {name for name in os.listdir(tmp_path) if name.startswith("finished")} == {f"finished-{pid}" for pid in before}
+
+
+def test_a_process_that_has_not_run_since_the_stop_signal_is_not_killed(tmp_path):
+    """On a busy node, a PHP worker was killed in accept(2), and took a waiting client with it."""
+    with Supervised({"pool": server(tmp_path) + f"listen = tcp 127.0.0.1:{free_port()}\nstop-timeout = none\n"}, "pool") as s:
+        late, *others = wait_for("all three", lambda: len(workers(tmp_path)) == 3 and workers(tmp_path))
+        hung = Hung(int(late))
+        s.ctl("stop", "pool", "--no-wait")
+        wait_for("the others have ended", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in others))
+        time.sleep(0.5)  # the supervisor looks five times a second
+        status = pathlib.Path(f"/proc/{late}/status").read_text()
+        os.kill(int(late), signal.SIGKILL)
+        hung.wait()
+        assert "tracing stop" in status
+        s.wait_state("pool", "down")
 
 
 def test_its_size_can_be_changed(tmp_path):

@@ -50,7 +50,7 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
             apply(cluster, both)
             wait_placed(cluster, "8.2 in use, 8.4 in use")
             wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.4")
-        assert visitors.bad == []
+        assert visitors.bad == [], cluster.do("web1", "log", "lighttpd") + cluster.do("web1", "log", "backends")
         measured("requests during both changes; the longest, s", (len(visitors.good), visitors.longest()))
         wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
 
