@@ -1,13 +1,11 @@
 #include "services/ssh/door.h"
 
 #include <errno.h>
-#include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "services/ssh/handover.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/syntax/host.h"
@@ -43,23 +41,9 @@ static int connect_to(const char *user)
 	return socket_connect(path);
 }
 
-static bool hand_over(int fd, const char *right, const char *command)
-{
-	const char *visitor = getenv(DOOR_VISITOR);
-
-	for (int i = STDIN_FILENO; i <= STDERR_FILENO; i++)
-		if (socket_send_with(fd, "", 1, i) != 1)
-			return false;
-	visitor = visitor ? visitor : "somebody";
-	return socket_send_all(fd, visitor, strlen(visitor) + 1) &&
-	       socket_send_all(fd, right, strlen(right) + 1) &&
-	       socket_send_all(fd, command, strlen(command) + 1);
-}
-
 int door(int argc, char **argv)
 {
-	const char *site = getenv("USER"), *right = "";
-	uint8_t code;
+	const char *site = getenv("USER"), *visitor = getenv(DOOR_VISITOR), *right = "";
 
 	log_init(site ? site : DOOR_NAME);
 	if (argc == 3 && strcmp(argv[1], "keys") == 0)
@@ -74,21 +58,10 @@ int door(int argc, char **argv)
 		command = getenv("SSH_ORIGINAL_COMMAND");
 		command = command ? command : "";
 	}
-	if (strlen(command) >= DOOR_COMMAND_BYTES) {
-		log_warnx("found a command of %zu bytes, expected fewer than %d", strlen(command),
-			  DOOR_COMMAND_BYTES);
-		return 1;
-	}
 	int fd = connect_to(site);
-	if (fd < 0 || !hand_over(fd, right, command)) {
+	if (fd < 0) {
 		log_warn("the site's files cannot be reached just now");
 		return 1;
 	}
-	/* What sshd closes must reach the program: this process keeps no end of it. */
-	close(STDIN_FILENO);
-	close(STDOUT_FILENO);
-	if (socket_receive_all(fd, &code, 1) == 1)
-		return code;
-	log_warnx("ended before its work was done: come again");
-	return 1;
+	return handover_run(fd, visitor ? visitor : "somebody", right, command);
 }

@@ -18,17 +18,11 @@
 
 #include "services/ssh/feature.h"
 
-#define DOOR_NAME	   "ssh-door"
-#define DOOR_KEYS	   "/run/ssh/keys"
-#define DOOR_SOCKETS	   "/run/transfer-" /* and the site's name */
-#define DOOR_VISITOR	   "VISITOR"	    /* in the environment: his address */
-#define DOOR_COMMAND_BYTES 65536	    /* with the NUL at its end */
+#define DOOR_NAME    "ssh-door"
+#define DOOR_KEYS    "/run/ssh/keys"
+#define DOOR_SOCKETS "/run/transfer-" /* and the site's name: handover.h */
+#define DOOR_VISITOR "VISITOR"	      /* in the environment: his address */
 
-/*
- * What goes over such a socket: a byte with each of three descriptors, the program's first ones;
- * the visitor's address, SSH_READ_ONLY or nothing, and the command, each with its NUL; and, back, a
- * byte: its exit code.
- */
 int door(int argc, char **argv);
 
 #endif

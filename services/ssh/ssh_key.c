@@ -102,3 +102,18 @@ bool value_ssh_key(struct arena *arena, const struct place *place, const char *t
 	*out = arena_printf(arena, "%s %.*s", kinds[kind].type, (int)key_length, key);
 	return *out || place_wrong(place, "out of memory");
 }
+
+const char *ssh_key_fingerprint(struct arena *arena, const char *key)
+{
+	const char *base64 = key + strcspn(key, " ") + 1;
+	uint8_t bytes[KEY_TEXT_BYTES], hash[crypto_hash_sha256_BYTES];
+	char text[2 * sizeof(hash)];
+	size_t length = 0;
+
+	sodium_base642bin(bytes, sizeof(bytes), base64, strlen(base64), NULL, &length, NULL,
+			  sodium_base64_VARIANT_ORIGINAL);
+	crypto_hash_sha256(hash, bytes, length);
+	sodium_bin2base64(text, sizeof(text), hash, sizeof(hash),
+			  sodium_base64_VARIANT_ORIGINAL_NO_PADDING);
+	return arena_printf(arena, "SHA256:%s", text);
+}

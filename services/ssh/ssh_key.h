@@ -14,5 +14,7 @@
  */
 bool value_ssh_key(struct arena *arena, const struct place *place, const char *text,
 		   const char **out);
+/* Of a result of value_ssh_key(), as ssh-keygen -l prints it: "SHA256:…". NULL: out of memory. */
+const char *ssh_key_fingerprint(struct arena *arena, const char *key);
 
 #endif

@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "services/ssh/command.h"
-#include "services/ssh/door.h"
 #include "services/ssh/feature.h"
+#include "services/ssh/handover.h"
 #include "services/ssh/pump.h"
 #include "services/ssh/site_mode.h"
 #include "services/ssh/uploads.h"
@@ -34,44 +34,17 @@ struct site {
 	const char *directory, *name, *sftp_server, *rsync;
 };
 
-struct client {
-	int fd;		 /* of who has handed him over */
-	int standard[3]; /* his */
-	char visitor[64], right[16], command[DOOR_COMMAND_BYTES];
-};
-
-static bool receive_text(int fd, char *text, size_t size)
-{
-	for (size_t used = 0; used < size && socket_receive(fd, text + used, 1) == 1; used++)
-		if (text[used] == '\0')
-			return true;
-	return false;
-}
-
-static bool receive(struct client *client)
-{
-	uint8_t byte;
-
-	for (int i = 0; i < 3; i++)
-		if (socket_receive_with(client->fd, &byte, 1, 0, &client->standard[i]) != 1 ||
-		    client->standard[i] < 0)
-			return false;
-	return receive_text(client->fd, client->visitor, sizeof(client->visitor)) &&
-	       receive_text(client->fd, client->right, sizeof(client->right)) &&
-	       receive_text(client->fd, client->command, sizeof(client->command));
-}
-
 /* To the customer; false, to be returned. */
-static int refuse(const struct site *site, const struct client *client, const char *why)
+static int refuse(const struct site *site, const struct handover *client, const char *why)
 {
 	dprintf(client->standard[2], "%s: %s\n", site->name, why);
-	log_warnx("%s: refused: %s", client->visitor, why);
+	log_warnx("%s: refused: %s", client->address, why);
 	return 1;
 }
 
-static bool is_read_only(const struct client *client)
+static bool is_read_only(const struct handover *client)
 {
-	return strcmp(client->right, SSH_READ_ONLY) == 0;
+	return strcmp(client->forced, SSH_READ_ONLY) == 0;
 }
 
 /* As far as they are given: 0, 1, 2. */
@@ -90,7 +63,7 @@ static int code_of(pid_t pid)
 	return code < 0 ? 1 : code;
 }
 
-static int run_rsync(const struct site *site, struct client *client)
+static int run_rsync(const struct site *site, struct handover *client)
 {
 	static struct rsync_command command;
 	char *word[COMMAND_WORDS + 1];
@@ -114,7 +87,7 @@ static int run_rsync(const struct site *site, struct client *client)
 	return pid < 0 ? 1 : code_of(pid);
 }
 
-static int run_sftp(const struct site *site, const struct client *client)
+static int run_sftp(const struct site *site, const struct handover *client)
 {
 	static struct uploads uploads;
 	const char *const argument[] = {site->sftp_server, "-e", is_read_only(client) ? "-R" : NULL,
@@ -137,7 +110,7 @@ static int run_sftp(const struct site *site, const struct client *client)
 	return code_of(pid);
 }
 
-static int run_transfer(const struct site *site, struct client *client)
+static int run_transfer(const struct site *site, struct handover *client)
 {
 	const pid_t watcher = is_read_only(client) ? -1 : site_mode_watch(site->directory);
 	const int code = strcmp(client->command, COMMAND_SFTP) == 0 ? run_sftp(site, client)
@@ -151,13 +124,12 @@ static int run_transfer(const struct site *site, struct client *client)
 static int serve(void *owner, int fd, size_t others)
 {
 	const struct site *site = owner;
-	static struct client client;
+	static struct handover client;
 	uint8_t code;
 
-	client.fd = fd;
-	if (!receive(&client))
+	if (!handover_receive(fd, &client))
 		return 1;
-	log_info("%s: %s%s%.200s", client.visitor, client.right, client.right[0] ? ": " : "",
+	log_info("%s: %s%s%.200s", client.address, client.forced, client.forced[0] ? ": " : "",
 		 client.command);
 	/* Whatever the programs can be made to do: this process and they change nothing. */
 	if (is_read_only(&client) && landlock_read_only() < 0)
@@ -166,7 +138,7 @@ static int serve(void *owner, int fd, size_t others)
 		code = (uint8_t)refuse(site, &client, "too many connections at once");
 	else
 		code = (uint8_t)run_transfer(site, &client);
-	log_info("%s: ended with exit code %d", client.visitor, code);
+	log_info("%s: ended with exit code %d", client.address, code);
 	return socket_send_all(fd, &code, 1) ? 0 : 1;
 }
 
