@@ -22,6 +22,7 @@
 #include "src/base/tree.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
+#include "src/cli/confirm.h"
 #include "src/worker/worker.h"
 
 #define PATIENCE_S 1800
@@ -122,23 +123,6 @@ static void print_plan(const struct plan *plan)
 	    plan->files.number);
 }
 
-static bool is_confirmed(const struct client_options *options)
-{
-	char answer[8] = "";
-
-	if (options->yes)
-		return true;
-	if (!isatty(STDIN_FILENO)) {
-		log_warnx("not upgraded: there is no terminal to ask at; --yes upgrades");
-		return false;
-	}
-	fputs("Upgrade? [y/N] ", stderr);
-	if (fgets(answer, sizeof(answer), stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
-		return true;
-	log_warnx("not upgraded");
-	return false;
-}
-
 static int dump_one(const char *folder, const char *database)
 {
 	char path[PATH_MAX];
@@ -219,7 +203,8 @@ static int restart_server(const struct plan *plan)
 static int begin(struct plan *plan)
 {
 	print_plan(plan);
-	if (!peer_is_fit(plan) || !is_confirmed(plan->options))
+	if (!peer_is_fit(plan) ||
+	    !(plan->options->yes || confirm("Upgrade?", "not upgraded", "--yes upgrades")))
 		return -1;
 	if (mkdir(plan->dumps, 0700) < 0) {
 		log_warn("not upgraded: create %s", plan->dumps);

@@ -10,6 +10,7 @@
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
+#include "src/cli/confirm.h"
 
 struct printer {
 	bool json, first, voters;
@@ -32,14 +33,16 @@ static const char *shown_text(const struct control_fence *f)
 	return fence_text(&f->view, f->peer, f->voters, text);
 }
 
-/* A new disk takes hours. */
-static void print_progress(void)
+/* A new disk takes hours. Empty if nothing is being copied. */
+static const char *progress(void)
 {
-	char proc[4096], text[64];
+	static char text[64];
+	char proc[4096];
 
-	if (small_file_read(AT_FDCWD, "/proc/drbd", proc, sizeof(proc)) > 0 &&
-	    drbd_progress(proc, text, sizeof(text)))
-		printf("the disks: %s\n", text);
+	return small_file_read(AT_FDCWD, "/proc/drbd", proc, sizeof(proc)) > 0 &&
+			       drbd_progress(proc, text, sizeof(text))
+		       ? text
+		       : "";
 }
 
 static void print_fence(const struct control_fence *f)
@@ -63,7 +66,9 @@ static void print_fence(const struct control_fence *f)
 		       f->drbd.linked	       ? "up to date"
 		       : f->drbd.peer_outdated ? "behind"
 					       : "not known to be behind");
-	print_progress();
+	const char *copied = progress();
+	if (*copied)
+		printf("the disks: %s\n", copied);
 	if (f->drbd.outdated)
 		printf("this disk is behind: %s went on without this node\n", f->peer);
 	printf("majority of the voters alive: %s\nvoters:", yes_no(f->quorum));
@@ -94,6 +99,7 @@ static void json_fence(struct printer *p, const struct control_fence *f)
 	json_bool(&p->first, "cut", f->drbd.cut);
 	json_bool(&p->first, "outdated", f->drbd.outdated);
 	json_bool(&p->first, "primary", f->drbd.primary);
+	json_string(&p->first, "progress", progress());
 	json_open(&p->first, "voters", '{');
 	p->voters = true;
 }
@@ -165,14 +171,12 @@ static bool is_typed(const char *node, const char *question)
 {
 	char answer[NAME_BYTES + 2] = "";
 
-	if (!isatty(STDIN_FILENO)) {
+	if (!confirm_has_terminal()) {
 		log_warnx("not confirmed: there is no terminal to ask at, and no --yes");
 		return false;
 	}
 	fprintf(stderr, "%s: type its name to go on: ", question);
-	if (!fgets(answer, sizeof(answer), stdin))
-		return false;
-	answer[strcspn(answer, "\n")] = '\0';
+	confirm_read(answer, sizeof(answer));
 	if (strcmp(answer, node) == 0)
 		return true;
 	log_warnx("not confirmed");
