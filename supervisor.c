@@ -17,6 +17,7 @@
 #include "services/nfsd/feature.h"
 #include "services/node/feature.h"
 #include "services/ocfs2/feature.h"
+#include "services/operator/feature.h"
 #include "services/php-cgi/feature.h"
 #include "services/quota/feature.h"
 #include "services/settings/feature.h"
@@ -27,17 +28,13 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,	       &names_feature,
-	&clock_feature,	       &agent_feature,
-	&check_feature,	       &address_feature,
-	&drbd_feature,	       &dlm_feature,
-	&ocfs2_feature,	       &nfsd_feature,
-	&changes_feature,      &share_feature,
-	&share_files_feature,  &quota_feature,
-	&settings_feature,     &database_feature,
-	&mail_feature,	       &php_cgi_feature,
-	&lighttpd_feature,     &backends_feature,
-	&certificates_feature, &https_feature,
-	&ssh_feature,	       &import_feature,
-	&vm_feature,	       NULL,
+	&node_feature,	      &names_feature,	 &clock_feature,
+	&agent_feature,	      &check_feature,	 &address_feature,
+	&drbd_feature,	      &dlm_feature,	 &ocfs2_feature,
+	&nfsd_feature,	      &changes_feature,	 &share_feature,
+	&share_files_feature, &quota_feature,	 &settings_feature,
+	&database_feature,    &mail_feature,	 &php_cgi_feature,
+	&lighttpd_feature,    &backends_feature, &certificates_feature,
+	&https_feature,	      &ssh_feature,	 &operator_feature,
+	&import_feature,      &vm_feature,	 NULL,
 };

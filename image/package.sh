@@ -1,6 +1,6 @@
 #!/bin/bash
 # Makes the Debian package: ./build.sh package [DIR]. With the program come its manual, completion, a unit for machines that have another
-# init, and what bakes images and runs the demo; for another processor (TARGET=aarch64) the program alone.
+# init, and what bakes images and runs the demo; for another processor (TARGET=aarch64) only the program and the client.
 #
 # It is not called supervisor: Debian has a package of that name, which is another program.
 set -euo pipefail
@@ -57,9 +57,10 @@ Section: admin
 Priority: optional
 EOF
 		[ "$ARCHITECTURE" != amd64 ] || cat <<EOF
-Depends: libc6 (>= 2.34), libglib2.0-0, libslirp0, python3
+Depends: libc6 (>= 2.34), libglib2.0-0, libslirp0, openssh-client, python3
 Recommends: qemu-system-x86
 EOF
+		[ "$ARCHITECTURE" = amd64 ] || echo 'Recommends: openssh-client, python3'
 		cat <<EOF
 Description: init, service supervisor and cluster member in one program
  PHP sites that survive the loss of any one machine, on plain Linux virtual
@@ -95,6 +96,8 @@ put 644 "$WORK/bash" usr/share/bash-completion/completions/supervisor
 put 644 "$WORK/zsh" usr/share/zsh/vendor-completions/_supervisor
 put 644 "$WORK/fish" usr/share/fish/vendor_completions.d/supervisor.fish
 [ "$ARCHITECTURE" != amd64 ] || put_tools
+install -D -m 644 -t "$ROOT/usr/lib/supervisor/client" "$TOP"/client/*.py
+chmod 755 "$ROOT/usr/lib/supervisor/client/main.py"
 put_documents
 put_control
 find "$ROOT" -newermt "@$EPOCH" -exec touch -h -d "@$EPOCH" {} +

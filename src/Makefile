@@ -90,7 +90,7 @@ SIM_PROTOCOL := $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/cluster/*.c)) sr
 .SECONDARY:
 
 ifeq ($(VARIANT),static)
-all supervisor: $(BUILD)/supervisor
+all supervisor: $(BUILD)/supervisor $(BUILD)/supervisor-client
 else
 all supervisor: $(OUT)/supervisor
 endif
@@ -112,6 +112,11 @@ $(BUILD)/supervisor.debug: $(OBJECTS) $(OUT)/flags
 $(BUILD)/supervisor: $(BUILD)/supervisor.debug
 	@$(TOOLS)strip -o $@.new $<
 	@mv $@.new $@
+
+# Where the program of a checkout finds the client: src/cli/cmd_tool.c.
+$(BUILD)/supervisor-client: FORCE
+	@mkdir -p $(@D)
+	@ln -sfn '$(CURDIR)/client/main.py' $@
 
 # --- the variants for tests: the same code as a library, linked by the program and each test
 

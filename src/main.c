@@ -5,6 +5,7 @@
  *                                 ordinary process. It starts the services of the profile
  *   supervisor worker NAME ARG…   one of those services: `start = @NAME ARG…` in its file
  *   supervisor VERB ARG…          the command line, which talks to the supervising process
+ *   supervisor -H CLUSTER VERB …  the same from another machine, by the scripts of client/
  *
  * Other programs run it by a link with another name: the `hooks` of src/feature/feature.h.
  */
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/cli/commands.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/reader.h"
 #include "src/feature/feature.h"
@@ -71,6 +73,8 @@ int main(int argc, char **argv)
 		return hook->run(argc, argv);
 	if (argc >= 2 && strcmp(argv[1], "worker") == 0)
 		return run_worker(argc, argv);
+	if (getpid() != 1 && argc >= 2 && strncmp(argv[1], "-H", 2) == 0)
+		return cmd_client(argc - 1, argv + 1);
 	if (getpid() != 1 && argc >= 2)
 		verb_first(argv);
 	if (argc >= 2 && verb_find(argv[1]))

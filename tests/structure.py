@@ -39,7 +39,7 @@ def includes(path):
 
 def layers():
     """Lowest first, as the table in src/README.md has them."""
-    return re.findall(r"^\| `(\w+)/` \|", read("src/README.md"), re.M)
+    return re.findall(r"^\| `(\w+)/` \|", read("src/README.md").partition("## Layers")[2], re.M)
 
 
 def includes_go_down():

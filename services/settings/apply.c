@@ -248,6 +248,11 @@ static void begin(struct settings *settings, const struct channel_message *messa
 		return;
 	}
 	memcpy(apply->archive, message->data, message->bytes);
+	if (message->good && message->number != apply->base) {
+		finish(settings, false,
+		       "somebody has applied other settings meanwhile: nothing was changed");
+		return;
+	}
 	if (settings->listen_fd < 0) {
 		finish(settings, false,
 		       "cluster.conf does not let this node command others (operators): do it on "

@@ -127,6 +127,12 @@ static int add_archive(struct bundle *bundle, const char *archive, size_t bytes,
 	return error || picking.failed ? -1 : 0;
 }
 
+int bundle_add_cluster_file(struct bundle *bundle, const char *text)
+{
+	return add(bundle,
+		   &(struct tar_file){.name = CLUSTER_FILE, .data = text, .bytes = strlen(text)});
+}
+
 int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes)
 {
 	return add_archive(bundle, archive, bytes, true);

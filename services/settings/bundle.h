@@ -19,6 +19,8 @@ struct bundle {
 /* `path`: a file, a directory, or NULL: standard input, where either cluster.conf or a tar comes.
  * -1: said. */
 int bundle_read(struct bundle *bundle, const char *path);
+/* To an empty bundle. -1 with a message. */
+int bundle_add_cluster_file(struct bundle *bundle, const char *text);
 /* Another archive's files, which are to be there as well: its services and profiles. -1: said. */
 int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes);
 

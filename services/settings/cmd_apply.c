@@ -3,6 +3,8 @@
  * gives all nodes of the cluster another cluster.conf, or that with services and profiles. What is
  * different is shown first. The service settings-store does the work (services/settings).
  */
+#include "services/settings/cmd_apply.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
@@ -11,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/operator/feature.h"
 #include "services/settings/bundle.h"
 #include "services/settings/feature.h"
 #include "services/settings/settings.h"
@@ -21,6 +24,7 @@
 #include "src/base/tar.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
+#include "src/cli/confirm.h"
 #include "src/config/config.h"
 #include "src/syntax/difference.h"
 
@@ -188,12 +192,11 @@ static bool is_fresh(const struct client_options *options, const struct bundle *
 
 	if (options->force || bundle->time == 0 || bundle->time >= present)
 		return true;
-	log_warnx(
-		"%s was last changed on %s UTC, before the present settings were applied, on %s "
-		"UTC: it may undo what is new in those. Begin with the cluster.conf of this node; "
-		"or --force applies it as it is",
-		options->argument[0], store_day(bundle->time, changed),
-		store_day(present, applied));
+	log_warnx("%s was last changed on %s UTC, before the present settings were applied, on %s "
+		  "UTC: it may undo what is new in those. Begin with `supervisor config`; "
+		  "or --force applies it as it is",
+		  options->argument[0], store_day(bundle->time, changed),
+		  store_day(present, applied));
 	return false;
 }
 
@@ -231,21 +234,21 @@ static bool read_new(const struct client_options *options, struct channel *chann
 
 /* ---- */
 
-static bool is_sure(const struct client_options *options)
+/* Whether the operator who sent this command by SSH could not send it again afterwards. */
+static bool locks_out(struct difference_text file)
 {
-	char answer[8] = "";
+	static struct config_report ignored; /* the nodes report errors */
+	const char *fingerprint = getenv(OPERATOR_FINGERPRINT);
+	struct arena arena = {0};
 
-	if (options->yes)
-		return true;
-	if (!isatty(STDIN_FILENO)) {
-		log_warnx("not applied: there is no terminal to ask at; --yes applies it");
+	if (!fingerprint || !file.text)
 		return false;
-	}
-	fputs("All nodes would take this. Apply it? [y/N] ", stderr);
-	if (fgets(answer, sizeof(answer), stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
-		return true;
-	log_warnx("not applied");
-	return false;
+	const struct cluster *cluster =
+		cluster_parse(&arena, "cluster.conf", file.text, file.size, &ignored);
+	const struct operator_key *key = cluster ? operator_find(cluster, fingerprint) : NULL;
+	const bool locked = cluster && (!key || key->role != OPERATOR_ADMIN);
+	arena_free(&arena);
+	return locked;
 }
 
 static int follow(const struct client_options *options, struct channel *channel)
@@ -259,7 +262,8 @@ static int follow(const struct client_options *options, struct channel *channel)
 		if (message.type == SETTINGS_LINE) {
 			fprintf(stderr, "%s\n", text);
 		} else if (message.type == SETTINGS_ASK) {
-			if (!is_sure(options))
+			if (!options->yes && !confirm("All nodes would take this. Apply it?",
+						      "not applied", "--yes applies it"))
 				return EXIT_NO;
 			settings_tell(channel, SETTINGS_GO, true, 0, "");
 		} else if (message.type == SETTINGS_END) {
@@ -272,6 +276,53 @@ static int follow(const struct client_options *options, struct channel *channel)
 	}
 	hung_up();
 	return EXIT_NO;
+}
+
+static int propose(const struct client_options *options, struct channel *channel,
+		   const struct present *present, const struct bundle *new)
+{
+	const struct channel_message message = {.type = SETTINGS_PROPOSE,
+						.good = true,
+						.number = present->number,
+						.data = (const uint8_t *)new->archive,
+						.bytes = new->used};
+
+	if (compare(&present->bundle, new) == 0 && present->number > 0) {
+		answer_line("nothing is different");
+		return EXIT_FINE;
+	}
+	fflush(stdout);
+	if (locks_out(find(new, "cluster.conf"))) {
+		log_warnx("not applied: your own key would lose the role admin. Apply this with "
+			  "another admin's key");
+		return EXIT_NO;
+	}
+	removed_sites_warn(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));
+	if (!channel_send(channel, &message)) {
+		hung_up();
+		return EXIT_NO;
+	}
+	return follow(options, channel);
+}
+
+int apply_edit(const struct client_options *options, cluster_editor *edit)
+{
+	static struct present present;
+	static struct bundle new;
+	static struct arena arena;
+	struct channel channel;
+
+	if (!open_service(options, &channel) || !read_present(options, &channel, &present))
+		return EXIT_NO;
+	const struct difference_text old = find(&present.bundle, "cluster.conf");
+	const char *text = arena_strndup(&arena, old.text ? old.text : "", old.size);
+	if (!text)
+		fatal("edit the cluster file");
+	text = edit(&arena, options, text);
+	if (!text || bundle_add_cluster_file(&new, text) < 0 ||
+	    bundle_add_folders(&new, present.bundle.archive, present.bundle.used) < 0)
+		return EXIT_NO;
+	return propose(options, &channel, &present, &new);
 }
 
 int cmd_apply(int argc, char **argv)
@@ -288,18 +339,5 @@ int cmd_apply(int argc, char **argv)
 	if (!open_service(&options, &channel) || !read_present(&options, &channel, &present) ||
 	    !read_new(&options, &channel, &present, &new))
 		return EXIT_NO;
-	if (compare(&present.bundle, &new.bundle) == 0 && present.number > 0) {
-		answer_line("nothing is different");
-		return EXIT_FINE;
-	}
-	removed_sites_warn(find(&present.bundle, "cluster.conf"),
-			   find(&new.bundle, "cluster.conf"));
-	const struct channel_message propose = {.type = SETTINGS_PROPOSE,
-						.data = (const uint8_t *)new.bundle.archive,
-						.bytes = new.bundle.used};
-	if (!channel_send(&channel, &propose)) {
-		hung_up();
-		return EXIT_NO;
-	}
-	return follow(&options, &channel);
+	return propose(&options, &channel, &present, &new.bundle);
 }

@@ -6,6 +6,11 @@ static const struct verb verbs[] = {
 	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
 	 "change the configuration of all nodes"},
 	{"apply", cmd_apply, "--back [--yes]", "undo the last apply"},
+	{"config", cmd_config, "[FILE]", "print the current cluster file"},
+	{"site", cmd_site, "list", "list the sites"},
+	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
+	 "add a site with a free user and address"},
+	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files"},
 	{0},
 };
 

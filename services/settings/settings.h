@@ -28,7 +28,7 @@ enum settings_message {
 	SETTINGS_TAKE,	 /* likewise; number */
 	/* `supervisor apply` and its node's process. It asks with HAVE for the newest below a
 	 * number, which TAKE brings; NEWEST: there is none. */
-	SETTINGS_PROPOSE, /* data: an archive */
+	SETTINGS_PROPOSE, /* data: an archive; if good, number: the settings that it replaces */
 	SETTINGS_GO,
 	SETTINGS_LINE, /* data: a text, to be shown */
 	SETTINGS_ASK,  /* all nodes would take it: GO or hang up */

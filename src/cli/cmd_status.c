@@ -158,6 +158,8 @@ int cmd_status(int argc, char **argv)
 
 	if (client_options(argc, argv, 0, CLIENT_ARGUMENTS_MAX, &options) < 0)
 		return EXIT_USAGE;
+	if (options.cluster)
+		return cmd_client(argc, argv);
 	if (options.arguments)
 		code = names_find(&options, options.arguments, &names);
 	if (code != EXIT_FINE)

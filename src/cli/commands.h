@@ -7,6 +7,7 @@
 
 int cmd_audit(int argc, char **argv);
 int cmd_check(int argc, char **argv);
+int cmd_client(int argc, char **argv); /* runs client/main.py; argv[0] may be -H */
 int cmd_completion(int argc, char **argv);
 int cmd_drain(int argc, char **argv); /* undrain, too */
 int cmd_keygen(int argc, char **argv);

@@ -17,6 +17,7 @@ static const struct option options[] = {
 	{"--accounts", "DIR", NULL, PLACE(accounts), "directory of passwd and group (/etc)"},
 	{"--back", NULL, NULL, PLACE(back), "return to the previous configuration"},
 	{"--check", NULL, NULL, PLACE(check), "only show what would change"},
+	{"--cluster", NULL, NULL, PLACE(cluster), "ask all nodes, as -H does"},
 	{"--config", "DIR", NULL, PLACE(config), "configuration directory (/etc/supervisor)"},
 	{"--default", NULL, NULL, PLACE(as_default), "use the size from the service file"},
 	{"--emergency-shell", "PROGRAM", NULL, 0, "run it on the console if boot fails"},

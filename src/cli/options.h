@@ -11,7 +11,7 @@
 /* What was on the command line. A value that was not given is NULL. */
 struct client_options {
 	bool json, help, force, no_wait, check, follow, kexec, as_default, yes, replace, stats,
-		watch, back;
+		watch, back, cluster;
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;
 	const char *about; /* whom an answer is about, where that is not clear; else NULL */

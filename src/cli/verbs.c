@@ -21,6 +21,7 @@ static int cmd_version(int argc, char **argv);
 /* `help` lists these, then the features' verbs, then the others. */
 static const struct verb first_verbs[] = {
 	{"status", cmd_status, "[SERVICE...]", "show the services of this node"},
+	{"status", cmd_status, "--cluster", "show the whole cluster and its problems"},
 	{"members", cmd_members, "[--stats]", "show the nodes, as this node sees them"},
 	{"members", cmd_members, "--watch [--exec=PROGRAM]",
 	 "print membership events as they happen"},
@@ -172,7 +173,8 @@ static int help_all(void)
 {
 	fputs("usage: supervisor --profile=NAME [--node=NAME] [--config=DIR] [--run=DIR]\n"
 	      "                  [--emergency-shell=PROGRAM]\n"
-	      "       supervisor VERB [ARGUMENT...] [--run=DIR] [--json]\n\n"
+	      "       supervisor VERB [ARGUMENT...] [--run=DIR] [--json]\n"
+	      "       supervisor -H CLUSTER [--node=NODE|all] VERB [ARGUMENT...]\n\n"
 	      "Init, service supervisor and cluster member in one program. With --profile it\n"
 	      "runs the profile's services: as PID 1 of a machine or container, or as an\n"
 	      "ordinary process. A verb sends a command to that process:\n\n",

@@ -16,10 +16,10 @@ static bool set_user(struct parser *parser, const struct place *place, const cha
 {
 	int64_t user;
 
-	if (!number_in(value, 1000, 59999, &user) &&
+	if (!number_in(value, SITE_USER_MIN, SITE_USER_MAX, &user) &&
 	    !number_in(value, SHARE_USER_DEFAULT, SHARE_USER_DEFAULT, &user))
-		return place_expected(place, value, "%d, or a number from 1000 to 59999",
-				      SHARE_USER_DEFAULT);
+		return place_expected(place, value, "%d, or a number from %d to %d",
+				      SHARE_USER_DEFAULT, SITE_USER_MIN, SITE_USER_MAX);
 	parser_site(parser)->user = (uint32_t)user;
 	return true;
 }

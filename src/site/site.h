@@ -10,6 +10,8 @@
 
 #define CLUSTER_SHARES_MAX 64
 #define SITE_HOST_MAX	   64 /* of a section's name: ub-common-name, RFC 5280 */
+#define SITE_USER_MIN	   1000
+#define SITE_USER_MAX	   59999
 #define SHARE_USER_DEFAULT 800
 #define SHARE_MODE	   0750 /* of the directory: its user, and the web server's group */
 

@@ -61,6 +61,7 @@ class LeaseCluster:
         self.leases, self.voters = leases, voters or list(nodes)
         self.options, self.extra, self.start_more = options, extra or {}, start
         self.secrets = secrets  # more lines of each node.conf
+        self.wrap = []  # a program that runs in each node's namespaces, and executes its arguments
         self.port = random.randrange(20000, 30000)
         self.stack = contextlib.ExitStack()
 
@@ -116,7 +117,7 @@ class LeaseCluster:
             names = " ".join(name for name in services if not name.endswith("@"))
             node.supervised = Supervised(services, f"{names} {self.start_more}", namespace=True, files=files)
             # It goes before all others, as on a machine of its own.
-            node.supervised.wrap = ["nice", "-n", "-20", "nsenter", f"--net=/run/netns/{self.network.name(node.index)}"]
+            node.supervised.wrap = ["nice", "-n", "-20", "nsenter", f"--net=/run/netns/{self.network.name(node.index)}", *self.wrap]
             os.chmod(os.path.join(node.supervised.config, "node.conf"), 0o600)
             os.utime(os.path.join(node.supervised.config, "cluster.conf"), (1, 1))  # as from a disk that was made long ago
             node.stack = contextlib.ExitStack()

@@ -33,7 +33,8 @@ CLONE_NEWNS = 0x20000
 # The role files of each image, by the name that bake.py gives its set of packages.
 IMAGES = {"web": ("common", "web"), "php": ("common", "php"), "data+mariadb": ("common", "data", "data+mariadb")}
 TAKEN = ("/usr/", "/etc/php/", "/etc/mime.types")
-LINKS_TO_INIT = ("/usr/sbin/supervisor", "/usr/lib/ssh-door")
+LOGIN_SHELLS = ("/usr/lib/ssh-door", "/usr/lib/operator-login")
+LINKS_TO_INIT = ("/usr/sbin/supervisor", *LOGIN_SHELLS)
 
 PHP_VERSIONS = [version.number for version in php.versions()]
 PHP_VERSION = PHP_VERSIONS[-1]  # of the tests' sites
@@ -143,6 +144,7 @@ def mounted():
             lay_over(undo, top, scratch)
         # Without the settings of a PHP that the host has.
         mount(undo, "--bind", shutil.copytree(tree() / "etc/php", f"{scratch}/php"), "/etc/php")
-        shutil.copyfile(BINARY, "/usr/lib/ssh-door")
-        os.chmod("/usr/lib/ssh-door", 0o755)
+        for shell in LOGIN_SHELLS:
+            shutil.copyfile(BINARY, shell)
+            os.chmod(shell, 0o755)
         yield

@@ -1,0 +1,117 @@
+"""The clusters that this user knows. Each is a folder in ~/.config/supervisor/clusters:
+
+cluster.json    the nodes and their addresses
+known_hosts     their pinned host keys
+ssh_config      optional, the user's own; it overrides the addresses
+"""
+
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+HOST_KEY = re.compile(r"(\S+)\s+(ssh-ed25519)\s+([A-Za-z0-9+/]{68})(\s.*)?")
+
+
+class ClientError(Exception):
+    code = 1
+
+
+class UsageError(ClientError):
+    code = 2
+
+
+@dataclasses.dataclass(frozen=True)
+class Node:
+    name: str
+    role: str
+    address: str
+    operates: bool  # it may apply settings
+
+
+@dataclasses.dataclass(frozen=True)
+class Cluster:
+    name: str
+    port: int
+    nodes: list[Node]
+    folder: pathlib.Path
+
+    @property
+    def vms(self) -> list[Node]:
+        """The nodes that have the operator's port. A host has its own sshd."""
+        return [node for node in self.nodes if node.role != "host"]
+
+    def node(self, name: str) -> Node:
+        for node in self.nodes:
+            if node.name == name:
+                return node
+        raise UsageError(f'found the node "{name}", expected one of: {" ".join(node.name for node in self.nodes)}. '
+                         "After you add a node, run `supervisor cluster connect` again")
+
+
+def home() -> pathlib.Path:
+    return pathlib.Path(os.environ.get("XDG_CONFIG_HOME") or pathlib.Path.home() / ".config", "supervisor", "clusters")
+
+
+def names() -> list[str]:
+    return sorted(path.parent.name for path in home().glob("*/cluster.json"))
+
+
+def load(name: str | None) -> Cluster:
+    """By its name, or by the path of its folder. Without a name: the only one."""
+    known = names()
+    choice = f"known clusters: {' '.join(known)}" if known else "`supervisor cluster connect` registers one"
+    if name is None and len(known) != 1:
+        raise UsageError(f"expected -H CLUSTER; {choice}")
+    name = known[0] if name is None else name
+    path = (pathlib.Path(name) if "/" in name else home() / name).absolute() / "cluster.json"
+    try:
+        stored = json.loads(path.read_bytes())
+        nodes = [Node(node["name"], node["role"], node["address"], node["operates"]) for node in stored["nodes"]]
+        return Cluster(stored["cluster"], stored["operator_port"], nodes, path.parent)
+    except FileNotFoundError:
+        raise UsageError(f'there is no cluster "{name}"; {choice}') from None
+    except (ValueError, KeyError, TypeError) as error:
+        raise ClientError(f"{path} is damaged ({error}): run `supervisor cluster connect` again") from None
+
+
+def read_host_keys(path: pathlib.Path) -> dict[str, str]:
+    keys: dict[str, str] = {}
+    for number, line in enumerate(map(str.strip, path.read_text("utf-8-sig", "replace").splitlines()), 1):
+        if not line or line.startswith("#"):
+            continue
+        if not (found := HOST_KEY.fullmatch(line)):
+            raise ClientError(f'{path}:{number}: found "{line.split()[0]} …", expected a line of `supervisor host-key`: NODE ssh-ed25519 AAAA…')
+        key = f"{found[2]} {found[3]}"
+        if keys.setdefault(found[1], key) != key:
+            raise ClientError(f"{path}:{number}: found a second key for {found[1]}, expected one for each node")
+    return keys
+
+
+def replace(path: pathlib.Path, text: str) -> None:
+    draft = path.with_name(f"{path.name}.{os.getpid()}")
+    draft.write_text(text, "utf-8")
+    draft.replace(path)
+
+
+def connect(cluster_file: str, host_keys: str) -> Cluster:
+    """Registers a cluster, or updates it. Nodes that `host_keys` does not name keep their keys."""
+    parsed = subprocess.run([os.environ["SUPERVISOR"], "config", "--json", "--", cluster_file], capture_output=True, check=False)
+    summary = json.loads(parsed.stdout)
+    if parsed.returncode != 0:
+        raise ClientError(summary["error"])
+    if not summary["operator_port"]:
+        raise ClientError(f"{cluster_file}: found no operator-key, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
+    folder = home() / summary["cluster"]
+    pinned = folder / "known_hosts"
+    keys = (read_host_keys(pinned) if pinned.exists() else {}) | read_host_keys(pathlib.Path(host_keys))
+    vms = [node["name"] for node in summary["nodes"] if node["role"] != "host"]
+    if missing := [name for name in vms if name not in keys]:
+        raise ClientError(f"{host_keys}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
+    folder.mkdir(0o700, parents=True, exist_ok=True)
+    replace(pinned, "".join(f"{name} {keys[name]}\n" for name in vms))
+    del summary["text"]
+    replace(folder / "cluster.json", json.dumps(summary, indent=1) + "\n")
+    return load(summary["cluster"])

@@ -1,0 +1,90 @@
+#!/usr/bin/python3 -BEs
+"""supervisor -H CLUSTER …, on the operator's machine (docs/CLIENT.md). The program runs this script, with its own path in $SUPERVISOR."""
+
+import contextlib
+import json
+import os
+import signal
+import sys
+
+import all_nodes
+import clusters
+import one_node
+import routing
+import status
+import support
+from clusters import ClientError, UsageError
+from command import Command, parse
+from transport import Transport, printable
+
+ON_ALL_NODES = ("why", "version", "fence")  # without --node and without arguments
+
+
+def answer(command: Command, text: str) -> int:
+    print(json.dumps({"code": 0, "text": text, "error": ""}) if command.has("--json") else text)
+    return 0
+
+
+def manage_clusters(command: Command) -> int:
+    match command.arguments:
+        case ["connect", cluster_file, host_keys]:
+            cluster = clusters.connect(cluster_file, host_keys)
+            return answer(command, f"pinned the host keys of {len(cluster.vms)} nodes; next: supervisor -H {cluster.name} status")
+        case ["list"]:
+            print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
+            return 0
+    raise UsageError("expected `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+
+
+def refuse_extras(command: Command, arguments: int, *options: str) -> None:
+    extra = [word for word in command.words[1:] if word not in (*command.arguments[:arguments], *options, "--json")]
+    if extra or command.node:
+        raise UsageError(f"{command.verb} of the whole cluster: found {extra[0] if extra else '--node'}, which it does not take")
+
+
+def run(transport: Transport, command: Command) -> int:
+    bare = not command.node and not command.arguments
+    if command.verb == "status" and (bare or command.has("--cluster")):
+        refuse_extras(command, 0, "--cluster")
+        return status.run(transport, command.cluster or transport.cluster.name, command.has("--json"))
+    if command.verb == "support":
+        refuse_extras(command, 1)
+        return answer(command, support.run(transport, next(iter(command.arguments), None)))
+    if command.node == "all" or bare and command.verb in ON_ALL_NODES:
+        return all_nodes.run(transport, command)
+    request = one_node.prepare(command)
+    node = transport.cluster.node(command.node) if command.node else routing.choose(transport, command)
+    return one_node.run(transport, node, request)
+
+
+def fail(code: int, message: str) -> int:
+    for line in printable(message).splitlines():
+        print(f"supervisor: {line}", file=sys.stderr)
+    if "--json" in sys.argv:
+        print(json.dumps({"code": code, "text": "", "error": message}))
+    return code
+
+
+def main() -> int:
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, lambda number, _: sys.exit(128 + number))  # so that the connections are closed
+    try:
+        command = parse(sys.argv[1:])
+        if command.has("--help", "-h"):
+            os.execv(os.environ["SUPERVISOR"], ["supervisor", "help", command.verb])
+        if command.verb == "cluster":
+            return manage_clusters(command)
+        with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
+            return run(transport, command)
+    except ClientError as error:
+        return fail(error.code, str(error))
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # Python flushes once more at its exit
+        return 128 + signal.SIGPIPE
+    except OSError as error:
+        return fail(1, f"{error.filename}: {error.strerror}" if error.filename else str(error))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

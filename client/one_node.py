@@ -1,0 +1,109 @@
+"""Runs a command on one node. Files that it names are on this machine, and become its standard input."""
+
+import contextlib
+import dataclasses
+import io
+import os
+import pathlib
+import subprocess
+import sys
+import tarfile
+import tempfile
+import threading
+from typing import IO
+
+from clusters import ClientError, Node, UsageError
+from command import Command
+from transport import Transport, exit_code
+
+SMALL_BYTES = 1 << 20  # services/operator/serve.c
+ASKS = ("apply", "site add", "site remove", "fence confirm", "fence discard", "database upgrade")
+
+
+@dataclasses.dataclass
+class Request:
+    words: list[str]
+    data: bytes = b""  # the node waits for all of it
+    stream: IO[bytes] | None = None  # instead of `data`, if it may be large
+    terminal: bool = False
+
+
+def standard_input() -> IO[bytes]:
+    if sys.stdin.isatty():
+        raise UsageError("no FILE, and standard input is a terminal")
+    return sys.stdin.buffer
+
+
+def read(path: str) -> bytes:
+    with standard_input() if path == "-" else open(path, "rb") as file:
+        return file.read(SMALL_BYTES + 1)
+
+
+def settings_archive(path: pathlib.Path) -> bytes:
+    """With the time of cluster.conf, by which the node refuses an outdated file. Never with node.conf."""
+    files = {"cluster.conf": path}
+    if path.is_dir():
+        found = [file.relative_to(path) for folder in ("services", "profiles") for level in ("*", "*/*", "*/*/*")
+                 for file in sorted((path / folder).glob(level)) if not file.is_dir()]
+        files = {str(name): path / name for name in [pathlib.Path("cluster.conf"), *found] if not any(part[0] == "." for part in name.parts)}
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
+        for name, file in files.items():
+            if len(os.fsencode(name)) >= 100:
+                raise ClientError(f"{file}: the name is too long")
+            data, info = read(str(file)), tarfile.TarInfo(name)
+            info.size, info.mtime = len(data), int(file.stat().st_mtime)
+            archive.addfile(info, io.BytesIO(data))
+    return content.getvalue()
+
+
+def directory_archive(path: str) -> IO[bytes]:
+    """Complete before it is sent: tar skips a file that it cannot read, and the site must not get the rest alone."""
+    archive = tempfile.TemporaryFile(dir=os.environ.get("TMPDIR") or "/var/tmp")
+    if subprocess.run(["tar", "-cf", "-", "."], cwd=path, stdout=archive, check=False).returncode != 0:
+        raise ClientError(f"{path}: tar has failed, and nothing was sent")
+    archive.seek(0)
+    return archive
+
+
+def split_files(command: Command, first: int) -> tuple[list[str], list[str]]:
+    """The words without the arguments from number `first` on, and those arguments."""
+    files = command.positions()[first:]
+    return [word for i, word in enumerate(command.words) if i not in files], command.arguments[first:] or ["-"]
+
+
+def prepare(command: Command) -> Request:
+    request, count = Request(command.words), len(command.arguments)
+    request.terminal = (command.verb in ASKS or command.action in ASKS) and not command.has("--yes") and sys.stdin.isatty()
+    if command.verb == "apply" and count == 1:
+        words, [path] = split_files(command, 0)
+        request.words, request.data = [*words, "-"], read(path) if path == "-" else settings_archive(pathlib.Path(path))
+    elif command.action == "certificate put" and count >= 2:
+        request.words, paths = split_files(command, 2)
+        request.data = b"\n".join(map(read, paths))
+    elif command.verb == "fill" and count in (1, 2) or command.action == "database load" and count in (2, 3):
+        request.words, [path] = split_files(command, 1 if command.verb == "fill" else 2)
+        if command.verb == "fill" and os.path.isdir(path):
+            request.stream = directory_archive(path)
+        else:
+            request.stream = standard_input() if path == "-" else open(path, "rb")
+    if len(request.data) > SMALL_BYTES:
+        raise ClientError(f"found more than {SMALL_BYTES >> 20} MiB of input for {command.verb}")
+    return request
+
+
+def send(request: Request, pipe: IO[bytes]) -> None:
+    with contextlib.suppress(OSError), pipe:
+        pipe.write(request.data)
+        pipe.flush()
+        if request.terminal:
+            pipe.write(os.read(0, 4096))  # one line: no verb asks twice
+
+
+def run(transport: Transport, node: Node, request: Request) -> int:
+    if node not in transport.cluster.vms or not (request.data or request.terminal):
+        return exit_code(node, transport.start(node, request.words, stdin=request.stream or subprocess.DEVNULL))
+    prefix = [f"--input={len(request.data)}", *["--terminal"] * request.terminal]
+    process = transport.start(node, prefix + request.words, stdin=subprocess.PIPE)
+    threading.Thread(target=send, args=(request, process.stdin), daemon=True).start()
+    return exit_code(node, process)

@@ -1,0 +1,181 @@
+"""Runs commands on nodes by OpenSSH, with one connection for each node. services/operator is the other end."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import re
+import selectors
+import shlex
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar
+
+from clusters import ClientError, Cluster, Node
+
+SSH_FAILED = 255
+RESPONSE_S = 60
+RESPONSE_BYTES = 16 << 20  # a compromised node must not fill this machine's memory
+
+# On the command line, so that no ssh_config overrides them. They do not apply to a jump host.
+ALWAYS = ("ForwardAgent=no", "ForwardX11=no", "ClearAllForwardings=yes", "RequestTTY=no", "RemoteCommand=none", "ControlPersist=no")
+PINNED = ("User=_operator", "StrictHostKeyChecking=yes", "GlobalKnownHostsFile=/dev/null", "KnownHostsCommand=none", "VerifyHostKeyDNS=no",
+          "NoHostAuthenticationForLocalhost=no", "CheckHostIP=no", "UpdateHostKeys=no")
+# The first value counts, so the user's settings override these.
+DEFAULTS = """\
+Host *
+Include ~/.ssh/config /etc/ssh/ssh_config
+ConnectTimeout 15
+ServerAliveInterval 5
+ServerAliveCountMax 4
+"""
+
+Result = TypeVar("Result")
+
+
+class Unreachable(ClientError):
+    code = SSH_FAILED
+
+
+class Rejected(Unreachable):
+    """A key is wrong, so waiting does not help."""
+
+
+def printable(text: str) -> str:
+    """Text from a node, without commands for a terminal."""
+    return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff]", "?", text)
+
+
+def quoted(path: pathlib.Path) -> str:
+    return '"' + re.sub(r'(["\\])', r"\\\1", str(path)) + '"'
+
+
+def ssh_config(cluster: Cluster) -> str:
+    lines = [f"Include {quoted(cluster.folder / 'ssh_config')}"]
+    for node in cluster.nodes:
+        lines += [f"Host {node.name}.{cluster.name}", f"HostName {node.address}", f"Port {cluster.port}" if node in cluster.vms else "User root"]
+    return "\n".join([*lines, DEFAULTS])
+
+
+def connection_error(node: Node, messages: str) -> Unreachable:
+    if node.role != "host" and "IDENTIFICATION HAS CHANGED" in messages:
+        return Rejected(f"{node.name}: its host key is not the pinned one. If you changed its secret-key, run `supervisor cluster connect` again")
+    if node.role != "host" and "_operator@" in messages and "Permission denied" in messages:
+        return Rejected(f"{node.name}: permission denied: none of your SSH keys is an operator-key there")
+    return Unreachable(f"{node.name}: {'; '.join(messages.strip().splitlines()[-3:]) or 'ssh has failed'}")
+
+
+def for_each(nodes: Sequence[Node], function: Callable[[Node], Result]) -> dict["concurrent.futures.Future[Result]", Node]:
+    """Starts a thread for each node. Closing the transport ends those that nobody has waited for."""
+    pool = concurrent.futures.ThreadPoolExecutor(max(len(nodes), 1))
+    futures = {pool.submit(function, node): node for node in nodes}
+    pool.shutdown(wait=False)
+    return futures
+
+
+class Transport:
+    """Threads may use it at the same time, each for another node."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.closed = threading.Event()
+        self._scratch = tempfile.TemporaryDirectory(prefix="supervisor-", dir="/tmp")  # a socket's path must be short
+        self._folder = pathlib.Path(self._scratch.name)
+        self._masters: dict[Node, subprocess.Popen[bytes]] = {}
+        self._processes: list[subprocess.Popen[bytes]] = []
+        self._lock = threading.Lock()
+        self._connecting = {node: threading.Lock() for node in cluster.nodes}
+        (self._folder / "config").write_text(ssh_config(cluster), "utf-8")
+
+    def close(self) -> None:
+        with self._lock:
+            self.closed.set()
+        for process in reversed(self._processes):
+            process.terminate()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(1)
+            process.kill()
+            process.wait()
+        self._scratch.cleanup()
+
+    def _socket(self, node: Node) -> pathlib.Path:
+        return self._folder / f"{node.name}.sock"
+
+    def _ssh(self, node: Node, flags: Sequence[str], command: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
+        options = list(ALWAYS)
+        if node in self.cluster.vms:
+            known_hosts = quoted(self.cluster.folder / "known_hosts").replace("%", "%%")
+            options += [*PINNED, f"HostKeyAlias={node.name}", f"UserKnownHostsFile={known_hosts}"]
+        with self._lock:
+            if self.closed.is_set():
+                raise Unreachable(f"{node.name}: the client is ending")
+            process = subprocess.Popen(["ssh", "-F", str(self._folder / "config"), "-S", str(self._socket(node)), *flags,
+                                        *(f"-o{option}" for option in options), "--", f"{node.name}.{self.cluster.name}", *command], **streams)
+            self._processes.append(process)
+        return process
+
+    def connect(self, node: Node) -> None:
+        with self._connecting[node]:
+            if node in self._masters and self._masters[node].poll() is None:
+                return
+            self._socket(node).unlink(missing_ok=True)
+            with tempfile.TemporaryFile() as messages:
+                master = self._masters[node] = self._ssh(node, ["-M", "-N"], [], stdin=subprocess.DEVNULL, stdout=messages, stderr=messages)
+                while not self._socket(node).exists():
+                    if master.poll() is not None:
+                        messages.seek(0)
+                        raise connection_error(node, messages.read(1 << 16).decode("utf-8", "replace"))
+                    time.sleep(0.02)
+
+    def start(self, node: Node, words: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
+        self.connect(node)
+        command = shlex.join(words if node in self.cluster.vms else ["supervisor", *words])
+        # If the connection breaks early, ssh would open another one and send the command again.
+        return self._ssh(node, ["-oControlMaster=no", "-oProxyCommand=false"], [command], **streams)
+
+    def stream(self, node: Node, words: Sequence[str], receive: Callable[[int, bytes], None], seconds: float | None = None) -> int:
+        """Calls receive(1 or 2, DATA) as the command writes. Returns its exit code."""
+        process = self.start(node, words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        assert process.stdout and process.stderr
+        deadline = seconds and time.monotonic() + seconds
+        with process.stdout, process.stderr, selectors.DefaultSelector() as selector:
+            selector.register(process.stdout, selectors.EVENT_READ, 1)
+            selector.register(process.stderr, selectors.EVENT_READ, 2)
+            while selector.get_map():
+                if deadline and time.monotonic() > deadline:
+                    raise Unreachable(f"{node.name}: no response to `{words[0]}` in {seconds} s")
+                for key, _ in selector.select(1):
+                    if data := os.read(key.fd, 1 << 16):
+                        receive(key.data, data)
+                    else:
+                        selector.unregister(key.fileobj)
+        return exit_code(node, process)
+
+    def capture(self, node: Node, words: Sequence[str], seconds: float | None = RESPONSE_S) -> "subprocess.CompletedProcess[str]":
+        output = {1: bytearray(), 2: bytearray()}
+
+        def receive(number: int, data: bytes) -> None:
+            output[number] += data
+            if len(output[number]) > RESPONSE_BYTES:
+                raise ClientError(f"{node.name}: the response to `{words[0]}` is larger than {RESPONSE_BYTES >> 20} MiB")
+
+        code = self.stream(node, words, receive, seconds)
+        return subprocess.CompletedProcess(words, code, *(data.decode("utf-8", "replace") for data in output.values()))
+
+    def query(self, node: Node, *words: str) -> Any:
+        done = self.capture(node, [*words, "--json"])
+        with contextlib.suppress(ValueError, RecursionError):
+            response = json.loads(done.stdout)
+            if not (isinstance(response, dict) and "error" in response):
+                return response
+        raise ClientError(f"{node.name}: {words[0]}: {done.stderr.strip().removeprefix('supervisor: ') or 'the response is not JSON'}")
+
+
+def exit_code(node: Node, process: "subprocess.Popen[bytes]") -> int:
+    if not 0 <= process.wait() < SSH_FAILED:
+        raise Unreachable(f"{node.name}: the connection was lost; the command may have run, or a part of it")
+    return process.returncode

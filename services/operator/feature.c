@@ -1,0 +1,177 @@
+#include "services/operator/feature.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "services/ssh/feature.h"
+#include "services/ssh/ssh_key.h"
+#include "src/cli/commands.h"
+#include "src/cli/verbs.h"
+#include "src/clusterfile/sections.h"
+#include "src/clusterfile/variables.h"
+#include "src/syntax/values.h"
+
+const struct operator_key *operator_find(const struct cluster *cluster, const char *fingerprint)
+{
+	const struct operator_key *key = operator_settings(cluster)->keys;
+
+	while (key && strcmp(key->fingerprint, fingerprint) != 0)
+		key = key->next;
+	return key;
+}
+
+static const char *after_word(const char *text)
+{
+	text += strcspn(text, " \t");
+	return text + strspn(text, " \t");
+}
+
+static bool set_key(struct parser *parser, const struct place *place, const char *value)
+{
+	struct operator_settings *settings = operator_settings(parser->cluster);
+	struct operator_key *key = arena_alloc(parser->arena, sizeof(*key));
+	const char *role = arena_strndup(parser->arena, value, strcspn(value, " \t"));
+	const char *line = after_word(value);
+
+	if (!key || !role)
+		return place_wrong(place, "out of memory");
+	if (!operator_role_parse(role, &key->role))
+		return place_expected(place, role,
+				      "read, operate or admin, and then the public key");
+	if (!value_ssh_key(parser->arena, place, line, &key->key))
+		return false;
+	key->fingerprint = ssh_key_fingerprint(parser->arena, key->key);
+	if (!key->fingerprint)
+		return place_wrong(place, "out of memory");
+	if (operator_find(parser->cluster, key->fingerprint))
+		return place_wrong(
+			place, "found the key of an earlier line, expected one role for each key");
+	key->comment = after_word(after_word(line));
+	key->next = settings->keys;
+	settings->keys = key;
+	return true;
+}
+
+static bool set_port(struct parser *parser, const struct place *place, const char *value)
+{
+	int64_t port = 0;
+
+	if (!value_number(place, value, 1024, 32767, &port))
+		return false;
+	operator_settings(parser->cluster)->port = (uint16_t)port;
+	return true;
+}
+
+static const struct key top_keys[] = {
+	{"operator-key", "none",
+	 "role (`read`, `operate` or `admin`) and public SSH key of a user of `supervisor -H`",
+	 REPEATS, .set = set_key},
+	{"operator-port", "`7922`", "TCP port of each node for `supervisor -H`, 1024 to 32767",
+	 .set = set_port},
+	{0},
+};
+
+static const struct operator_settings defaults = {.port = 7922};
+
+/* What else listens on that port; NULL: nothing. */
+static const char *port_user(const struct cluster *cluster, uint16_t port)
+{
+	static const uint16_t fixed[] = {2049, 2050, 3306, 7788, 7789, 21064};
+
+	for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
+		if (port == fixed[i])
+			return "a service of the data nodes";
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (port == cluster->share[i].port)
+			return cluster->share[i].name;
+	if (port == cluster->gossip_port)
+		return "gossip-port";
+	return port == ssh_settings(cluster)->port ? "ssh-port" : NULL;
+}
+
+static void resolve(struct parser *parser)
+{
+	const struct operator_settings *settings = operator_settings(parser->cluster);
+	const char *user = port_user(parser->cluster, settings->port);
+
+	if (settings->keys && user)
+		config_report_add(
+			parser->report, parser->file, 0,
+			"operator-port: found %u, which %s uses too, expected a free port",
+			settings->port, user);
+}
+
+static bool read_service(struct expansion *e)
+{
+	return !operator_settings(e->cluster)->keys || variable_add(e, "operator");
+}
+
+static bool read_port(struct expansion *e)
+{
+	const struct operator_settings *settings = operator_settings(e->cluster);
+
+	return !settings->keys || variable_add_number(e, settings->port);
+}
+
+/* A `from` pattern of authorized_keys(5): anywhere but the VMs, which run the sites' code. */
+static const char *allowed_sources(struct arena *arena, const struct cluster *cluster)
+{
+	const char *pattern = "*,!127.0.0.0/8";
+
+	for (size_t i = 0; pattern && i < cluster->node_count; i++)
+		if (strcmp(cluster->node[i].role, "host") != 0)
+			pattern = arena_printf(arena, "%s,!%s", pattern,
+					       inet_ntoa(cluster->node[i].address.address));
+	return pattern;
+}
+
+static bool read_keys(struct expansion *e)
+{
+	const char *from = allowed_sources(e->arena, e->cluster);
+
+	if (!from)
+		return variable_add(e, NULL);
+	for (const struct operator_key *key = operator_settings(e->cluster)->keys; key;
+	     key = key->next)
+		if (!variable_add(e,
+				  arena_printf(e->arena, "restrict,from=\"%s\",command=\"%s\" %s",
+					       from, key->fingerprint, key->key)))
+			return false;
+	return true;
+}
+
+static const struct variable variables[] = {
+	{"operator", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"operator-port", OF_CLUSTER, FORM_LIST, .read = read_port},
+	{"operator-keys", OF_CLUSTER, FORM_LIST, .read = read_keys},
+	{0},
+};
+
+static const struct verb verbs[] = {
+	{"host-key", cmd_host_key, "", "print this node's public SSH host key"},
+	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys"},
+	{"cluster", cmd_client, "list", "list the clusters that -H knows"},
+	{"support", cmd_client, "[FILE]", "archive the logs and state of all nodes"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"operator", operator_worker},
+	{"operator-host-key", operator_host_key_worker},
+	{0},
+};
+
+static const struct worker hooks[] = {
+	{"operator-login", operator_login},
+	{"-operator-login", operator_login}, /* as a login shell */
+	{0},
+};
+
+const struct feature operator_feature = {
+	.keys[KEYS_TOP] = {top_keys, sizeof(struct operator_settings), &defaults},
+	.resolve = resolve,
+	.variables = variables,
+	.verbs = verbs,
+	.workers = workers,
+	.hooks = hooks,
+};

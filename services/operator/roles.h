@@ -1,0 +1,16 @@
+/* Which role a command needs. Pure. */
+#ifndef SUPERVISOR_SERVICES_OPERATOR_ROLES_H
+#define SUPERVISOR_SERVICES_OPERATOR_ROLES_H
+
+#include <stdbool.h>
+
+/* Each role includes the ones before it. No key has OPERATOR_NOBODY. */
+enum operator_role { OPERATOR_READ, OPERATOR_OPERATE, OPERATOR_ADMIN, OPERATOR_NOBODY };
+
+const char *operator_role_name(enum operator_role role);
+bool operator_role_parse(const char *name, enum operator_role *role);
+
+/* `word`: a verb, its arguments and NULL. A verb or option that roles.c does not list needs admin. */
+enum operator_role operator_role_needed(char *const word[]);
+
+#endif

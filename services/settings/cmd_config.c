@@ -1,0 +1,52 @@
+/* supervisor config [FILE]: prints a cluster file. With --json, also what a client needs of it. */
+#include <arpa/inet.h>
+#include <stdio.h>
+
+#include "services/operator/feature.h"
+#include "services/settings/current.h"
+#include "services/settings/feature.h"
+#include "src/base/json.h"
+#include "src/cli/client.h"
+
+static void print_json(const struct cluster *cluster, const char *text)
+{
+	const struct operator_settings *settings = operator_settings(cluster);
+	bool first = true;
+
+	json_open(&first, NULL, '{');
+	json_string(&first, "cluster", cluster->name);
+	json_number(&first, "operator_port", settings->keys ? settings->port : 0);
+	json_open(&first, "nodes", '[');
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cluster_node *node = &cluster->node[i];
+		json_open(&first, NULL, '{');
+		json_string(&first, "name", node->name);
+		json_string(&first, "role", node->role);
+		json_string(&first, "address", inet_ntoa(node->address.address));
+		json_bool(&first, "operates", node->operates);
+		json_close(&first, '}');
+	}
+	json_close(&first, ']');
+	json_string(&first, "text", text);
+	json_close(&first, '}');
+}
+
+int cmd_config(int argc, char **argv)
+{
+	static struct arena arena;
+	struct client_options options;
+
+	if (client_options(argc, argv, 0, 1, &options) < 0)
+		return EXIT_USAGE;
+	const char *path =
+		options.arguments ? options.argument[0] : current_path(&arena, options.run_dir);
+	const char *text = current_read(&arena, path);
+	const struct cluster *cluster = current_parse(&arena, path, text);
+	if (!cluster)
+		return EXIT_NO;
+	if (options.json)
+		print_json(cluster, text);
+	else
+		fputs(text, stdout);
+	return EXIT_FINE;
+}

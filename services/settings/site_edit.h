@@ -1,0 +1,21 @@
+/* Adds and removes a site's section in the text of a cluster file. All other lines stay. Results are in the arena, or NULL after a message. */
+#ifndef SERVICES_SETTINGS_SITE_EDIT_H
+#define SERVICES_SETTINGS_SITE_EDIT_H
+
+#include "src/site/site.h"
+
+struct new_site {
+	const char *host;	    /* as typed */
+	const char *name;	    /* site_name() of it */
+	uint32_t user;		    /* a free one */
+	const char *const *setting; /* KEY=VALUE */
+	size_t settings;
+};
+
+/* `cluster` is what `text` says. Chooses `address`, `user` and `port`, unless the settings do. */
+const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,
+			  const struct new_site *site);
+/* Comments before the section and after its last key stay. */
+const char *site_edit_remove(struct arena *arena, const char *text, const char *name);
+
+#endif

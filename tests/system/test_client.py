@@ -1,0 +1,342 @@
+"""`supervisor -H`, with the images' sshd and the shipped services, on supervisors in network namespaces."""
+
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import re
+import shutil
+import subprocess
+import tarfile
+import tempfile
+
+import pytest
+
+from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, shipped_service, wait_for
+from test_settings import NODES, Sites
+from unpacked import needs_programs
+
+pytestmark = [needs_programs, pytest.mark.skipif(SANITIZED, reason="the shipped sandboxes allow no sanitizer")]
+
+ROLES = ("read", "operate", "admin")
+OWN_ADDRESS = "10.99.200.1"
+TALKS = 'kind = oneshot\nstart = /bin/echo "{}"\n'
+
+
+def output(*command):
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+
+class Operated(Sites):
+    """The operator's machine is the bridge's namespace. Each of its keys has a configuration folder of its own."""
+
+    def prepare(self):
+        self.network.in_namespace(self.network.hub, f"addr add {OWN_ADDRESS}/16 dev hub")
+        self.data = self.directory / "data"
+        self.data.mkdir()
+        self.wrap = ["sh", "-ec", 'mount -t tmpfs -o mode=755 run /run; mount --bind "$0" /data; exec "$@"', str(self.data)]
+        for name in (*ROLES, "stranger"):
+            output("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", f"{name}@test", "-f", self.directory / name)
+        self.options = "lease = 5s\n" + "".join(f"operator-key = {role} {self.public(role)}\n" for role in ROLES)
+        self.start_more += " log %{operator} php-cgi@a.example"
+        self.start()
+        self.wait_settled()
+        self.host_keys = self.directory / "host-keys"
+        self.host_keys.write_text("".join(output("env", f"SUPERVISOR_CONFIG={node.supervised.config}", BINARY, "host-key")
+                                          for node in self.nodes.values()))
+        for name in (*ROLES, "stranger"):
+            self.run("cluster", "connect", self.write(), self.host_keys, key=name, cluster=None)
+            (self.folder(name) / "ssh_config").write_text(f"IdentityFile {self.directory / name}\nIdentitiesOnly yes\n")
+        self.wait_well()
+
+    def services(self, node):
+        services = super().services(node)
+        services.pop("under-nfs", None)
+        if node.role == "data":
+            services["under-nfs"] = "start = /bin/sleep infinity\nwhen = lease nfs\n"
+        host_key = shipped_service("operator-host-key").replace("/etc/supervisor", tempfile.gettempdir())
+        return {**services, "network": TALKS.format("the link is up"), "php-cgi@": TALKS.format("hunter2"), "operator-host-key": host_key}
+
+    def wait_well(self):
+        def is_well():
+            report = json.loads(self.run("status", "--json", code=None).stdout)
+            return [node["state"] for node in report["nodes"] if node["version"]] == ["ready"] * len(NODES) and report["addresses"][0]["holder"]
+        wait_for("all nodes respond", is_well, 3 * DEADLINE_S)
+
+    def public(self, key):
+        return (self.directory / f"{key}.pub").read_text().strip()
+
+    def folder(self, key):
+        return self.directory / f"home 100% {key}/supervisor/clusters/testing"
+
+    def command(self, *words, key="admin", cluster="testing", inside=None):
+        return ["nsenter", f"--net=/run/netns/{inside or self.network.hub}", "env", f"XDG_CONFIG_HOME={self.folder(key).parents[2]}", BINARY,
+                *(["-H", cluster] if cluster else []), *words]
+
+    def run(self, *words, code=0, feed="", **how):
+        done = subprocess.run(self.command(*words, **how), input=feed, capture_output=True, text=True, timeout=3 * DEADLINE_S, check=False)
+        assert code in (None, done.returncode), done.stdout + done.stderr
+        return done
+
+    def ssh(self, *words, feed=""):
+        """To data1 as admin, without the client."""
+        return subprocess.run(["nsenter", f"--net=/run/netns/{self.network.hub}", "ssh", "-F", self.folder("admin") / "ssh_config", "-p7922",
+                               f"-oUserKnownHostsFile={self.host_keys}", "-oHostKeyAlias=data1", f"_operator@{self.network.address(0)}", *words],
+                              input=feed, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+
+    def config(self):
+        return self.nodes["data1"].ctl("config").stdout
+
+    def audit_log(self, node):
+        return self.nodes[node].ctl("log", "operator", "--lines=1000").stdout
+
+
+@pytest.fixture(scope="module")
+def running(image_programs):
+    for name in ("passwd", "group"):  # in the overlay
+        with open(f"/etc/{name}", "a", encoding="utf-8") as file:
+            file.write(re.search(r"_operator:.*\n", pathlib.Path(TOP, "image/root/common/etc", name).read_text())[0])
+    with contextlib.ExitStack() as undo:
+        if not os.path.exists("/data"):
+            os.mkdir("/data")
+            undo.callback(os.rmdir, "/data")
+        cluster = undo.enter_context(Operated())
+        try:
+            cluster.prepare()
+        except AssertionError:
+            print(cluster.nodes["data1"].ctl("status").stdout, cluster.nodes["data1"].ctl("log", "operator-ssh").stdout)
+            raise
+        yield cluster
+
+
+@pytest.fixture
+def cluster(running):
+    yield running
+    if off := [name for name, node in running.nodes.items() if not node.alive]:
+        running.start(*off)
+        running.wait_well()
+    if running.config() != running.cluster_file():
+        running.apply(running.write(), "--force")
+
+
+def test_output_errors_and_exit_codes_are_the_nodes_own(cluster):
+    for words in (["log", "network"], ["status", "no such 'thing' $(id); `x`"], ["lease", "--nonsense"], ["log", "", "--json"]):
+        local, remote = cluster.nodes["php1"].ctl(*words), cluster.run("--node", "php1", *words, code=None)
+        assert (remote.returncode, remote.stdout, remote.stderr) == (local.returncode, local.stdout, local.stderr)
+
+
+def test_all_nodes_respond_in_the_order_of_the_file(cluster):
+    assert re.findall(r"(?m)^(\w+): .* the link is up$", cluster.run("log", "network", "--node=all").stdout) == list(NODES)
+    rows = [json.loads(line) for line in cluster.run("--node", "all", "status", "--json").stdout.splitlines()]
+    assert [(row["node"], row["output"]["node"]) for row in rows] == [(name, name) for name in NODES]
+    cluster.run("--node=all", "status", "settings-store", code=1)
+
+
+@pytest.mark.parametrize("words, message", [
+    ("--node=all poweroff", "can take all sites offline"), ("--node=all site add b.example --yes", "one node only"),
+    ("reboot", "needs --node"), ("--node=php9 status", "expected one of: data1"), ("--node", "needs a name"), ("", "expected a verb"),
+    ("status --clustre", "found --clustre"), ("-H other status", "known clusters: testing"), ("statsu", "did you mean status"),
+])
+def test_wrong_usage_is_explained(cluster, words, message):
+    assert message in cluster.run(*words.split(), code=2).stderr
+
+
+def test_a_role_limits_its_key_and_each_command_is_logged(cluster):
+    pid = cluster.sites("web1")
+    restart = ("--node=web1", "restart", "site@a.example")
+    assert "needs the role operate, and this key has the role read" in cluster.run(*restart, key="read", code=1).stderr
+    assert cluster.sites("web1") == pid
+    cluster.run(*restart, key="operate")
+    assert cluster.sites("web1") != pid
+    assert "needs the role admin" in cluster.run("site", "add", "b.example", "--yes", key="operate", code=1).stderr
+    cluster.run("--node=web1", "why", "x" * 2000 + "\n[1] forged", key="read", code=None)
+
+    log = wait_for("the log", lambda: "forged" in (text := cluster.audit_log("web1")) and text)
+    for key, end in (("read", "refused"), ("operate", "exit code 0")):
+        fingerprint = output("ssh-keygen", "-lf", cluster.directory / f"{key}.pub").split()[1]
+        line = re.escape(f"{fingerprint} ({key}@test) from {OWN_ADDRESS}: restart site@a.example")
+        assert re.search(rf"(\[\d+\]) {line}\n.* \1 {end}", log), log
+    assert "x?[1] forged" in log
+
+
+def test_plain_ssh_runs_verbs_and_nothing_else(cluster):
+    assert cluster.ssh("version").stdout == output(BINARY, "version")
+    for words, message in (([], "no shell"), (["/bin/sh"], "unknown verb"), (["worker pause 0"], "not available"),
+                           (["members --watch --exec=/bin/sh"], "not available"), (["-tt", "version"], "PTY allocation request failed"),
+                           (["-W", f"{cluster.network.address(1)}:7922"], "forwarding failed")):
+        done = cluster.ssh(*words)
+        assert done.returncode != 0 and message in done.stderr, words
+
+
+def test_a_stranger_is_refused_and_so_is_an_admins_key_from_a_php_node(cluster):
+    assert "permission denied" in cluster.run("--node=web1", "version", key="stranger", code=255).stderr
+    assert "permission denied" in cluster.run("--node=data1", "version", inside=cluster.network.name(2), code=255).stderr
+
+
+def test_a_node_cannot_pass_for_another_whatever_ssh_config_says(cluster, tmp_path):
+    folder = shutil.copytree(cluster.folder("admin"), tmp_path / "copy")
+    with open(folder / "ssh_config", "a", encoding="utf-8") as file:
+        file.write(f"HostName {cluster.network.address(2)}\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n")
+    assert "not the pinned one" in cluster.run("--node=data1", "version", cluster=str(folder), code=255).stderr
+    cluster.run("--node=php1", "version", cluster=str(folder))
+
+
+def test_a_jump_host_and_an_agent_work(cluster, tmp_path):
+    """The client runs on php1, from where only the jump host leads in."""
+    folder = shutil.copytree(cluster.folder("admin"), tmp_path / "copy")
+    key = cluster.directory / "admin"
+    (tmp_path / "sshd.conf").write_text(f"HostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nUsePAM no\n")
+    (tmp_path / "passwd").write_text("root:*:0:0::/:/bin/sh\nsshd:*:1:1::/:/bin/false\n")
+    (tmp_path / "jump").write_text(f"mount --bind {tmp_path}/passwd /etc/passwd; mount -t tmpfs run /run; mkdir -m 755 /run/sshd\n"
+                                   f"[ ! -e /etc/shadow ] || mount --bind /dev/null /etc/shadow; exec /usr/sbin/sshd -i -f {tmp_path}/sshd.conf\n")
+    (folder / "ssh_config").write_text(f"Host *.testing\nProxyJump jump\nHost jump\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n"
+                                       f"ProxyCommand nsenter --net=/run/netns/{cluster.network.hub} unshare --mount sh -e {tmp_path}/jump\n")
+    with subprocess.Popen(["ssh-agent", "-D", "-a", tmp_path / "agent"], stdout=subprocess.PIPE) as agent:
+        try:
+            wait_for("the agent", (tmp_path / "agent").exists)
+            environment = ("env", f"SSH_AUTH_SOCK={tmp_path}/agent")
+            output(*environment, "ssh-add", key)
+            assert "a.example" in output(*environment, *cluster.command("site", "list", cluster=str(folder), inside=cluster.network.name(2)))
+        finally:
+            agent.terminate()
+
+
+def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
+    def users():
+        return {site["host"]: site["user"] for site in json.loads(cluster.run("site", "list", "--json", key="read").stdout)["sites"]}
+
+    before = cluster.config()
+    assert "--yes applies it" in cluster.run("site", "add", "b.example", code=1).stderr
+    assert "+ names = x.example y.example" in cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes").stdout
+    cluster.wait_sites("a.example", "b.example")
+    (cluster.data / "b.example").mkdir()
+    os.chown(cluster.data / "b.example", users()["b.example"], 0)
+    assert "exists already" in cluster.run("site", "add", "b.example", "--yes", code=1).stderr
+    assert "stay on the disks" in cluster.run("site", "remove", "b.example", "--yes").stderr
+    assert cluster.run("config").stdout == before
+
+    cluster.run("site", "add", "münchen.example", "--yes")
+    assert "gets its old files back" in cluster.run("site", "add", "b.example", "--yes").stderr
+    assert users() == {"a.example": 1001, "b.example": 1002, "xn--mnchen-3ya.example": 1003}
+
+
+@pytest.mark.parametrize("words, message", [
+    (["add", "c.example]\nuser = 1001\n[site d.example"], "expected a host name"),
+    (["add", "c.example", "quota=1G\n[site d.example]"], "on one line"), (["add", "c.example", "names=d.example \\ "], "on one line"),
+    (["add", "c.example", "database"], "KEY=VALUE"), (["add", "c.example", "uplod=1M"], 'did you mean "upload"'),
+    (["remove", "data1"], "there is no site data1"),
+])
+def test_a_wrong_edit_changes_nothing(cluster, words, message):
+    done = cluster.nodes["data1"].ctl("site", *words, "--yes")
+    assert done.returncode == 1 and message in done.stderr
+    assert cluster.config() == cluster.cluster_file()
+
+
+def test_removing_a_site_keeps_the_rest_of_a_file_from_windows(cluster):
+    section = "\n[site b.example] # b\naddress = nfs\n# of b\nnames = x.example \\\n  y.example\n"
+    rest = "\n# about c\n[share c.example]\naddress = nfs"
+    cluster.run("apply", "-", "--yes", feed="\ufeff" + (cluster.cluster_file() + section + rest).replace("\n", "\r\n"))
+    cluster.run("site", "remove", "b.example", "--yes")
+    assert cluster.config() == cluster.cluster_file() + rest
+    cluster.run("site", "add", "d.example", "--yes")
+    cluster.wait_sites("a.example", "c.example", "d.example")
+
+
+@pytest.mark.parametrize("typed, code", [(b"n\n", 1), (b"y\n", 0), (None, 1)])
+def test_apply_reads_a_local_file_and_asks_at_the_local_terminal(cluster, typed, code):
+    """None: the file has an error, and the command ends without a question."""
+    path = cluster.write(cluster.cluster_file() + ("upload = 5M\n" if typed else "uplod = 5M\n"))
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, typed or b"")
+    done = subprocess.run(cluster.command("apply", path, "--force"), stdin=terminal, capture_output=True, text=True, timeout=DEADLINE_S)
+    os.close(keyboard)
+    os.close(terminal)
+    assert (done.returncode, "Apply it? [y/N]" in done.stderr, "5M" in cluster.config()) == (code, bool(typed), code == 0), done.stderr
+
+
+def test_an_outdated_file_and_half_a_file_are_refused(cluster):
+    cluster.run("site", "add", "c.example", "--yes")
+    old = cluster.write()
+    os.utime(old, (1000, 1000))
+    assert "before the present settings" in cluster.run("apply", old, "--yes", code=1).stderr
+    assert "incomplete" in cluster.ssh("--", f"--input={len(cluster.config())} apply - --yes", feed=cluster.cluster_file()).stderr
+    assert "c.example" in cluster.config()
+
+
+def test_an_admin_cannot_lock_himself_out(cluster):
+    for text in (cluster.cluster_file().replace("= admin", "= read"), re.sub("operator-key.*", "", cluster.cluster_file())):
+        assert "your own key" in cluster.run("apply", "-", "--yes", "--force", feed=text, code=1).stderr
+
+
+@contextlib.contextmanager
+def following(cluster, node):
+    with subprocess.Popen(cluster.command(f"--node={node}", "log", "network", "--follow", key="read"), stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True) as client:
+        try:
+            assert "the link is up" in client.stdout.readline()
+            yield client
+        finally:
+            client.terminate()
+
+
+def test_a_removed_key_loses_its_running_commands(cluster):
+    with following(cluster, "php1") as client:
+        cluster.run("apply", "-", "--yes", feed=re.sub("operator-key = read.*", "", cluster.cluster_file()))
+        assert "has lost its role" in client.communicate(timeout=DEADLINE_S)[1]
+    cluster.run("--node=php1", "version", key="read", code=255)
+
+
+@pytest.mark.parametrize("node", ["web1", "all"])
+def test_an_interrupted_command_leaves_nothing_running(cluster, node):
+    def left():
+        return re.findall(r".*(?:log network --follow|-- \w+\.testing).*", output("ps", "-eww", "-o", "args"))
+
+    with following(cluster, node):
+        assert left()
+    wait_for("all have ended", lambda: not left())
+
+
+def test_the_client_works_without_the_first_data_node_and_says_that_it_is_down(cluster):
+    cluster.run("--node=data1", "poweroff", key="operate")
+    cluster.nodes["data1"].supervised.process.wait(DEADLINE_S)
+    cluster.stop("data1")
+    cluster.run("site", "add", "c.example", "--yes")
+    cluster.wait_sites("a.example", "c.example")
+    assert "data1 is down" in cluster.run("status", "--cluster", key="read", cluster=None, code=None).stdout
+    done = cluster.run("version", code=255)
+    assert len(done.stdout.splitlines()) == 3 and done.stderr.startswith("data1: ")
+
+
+def test_the_support_archive_has_logs_and_no_secret(cluster, tmp_path):
+    cluster.apply(cluster.write(cluster.cluster_file() + "# hunter2\nheader = X-Token: \\\n  hunter2\nupload = 5M # hunter2\n"), "--force")
+    assert "hunter2" in cluster.nodes["php1"].ctl("log", "php-cgi@a.example").stdout
+    cluster.run("support", tmp_path / "support.tgz", key="read")
+    with tarfile.open(tmp_path / "support.tgz") as archive:
+        files = {member.name.partition("/")[2]: archive.extractfile(member).read().decode() for member in archive}
+    for node in NODES:
+        assert "the link is up" in files[f"{node}/log/network.log"] and "upload = 5M" in files[f"{node}/config.txt"]
+    for secret in ("hunter2", "needs the role", *(node.keys["secret-key"] for node in cluster.nodes.values())):
+        assert [name for name, text in files.items() if secret in text] == []
+
+
+def test_wrong_keys_and_ports_are_named_with_their_line(cluster, tmp_path):
+    key = cluster.public("stranger")
+    for line, message in ((f"operator-key = {key}", ':1: operator-key: found "ssh-ed25519", expected read, operate or admin'),
+                          ("operator-key = admin ~/.ssh/id.pub", "what is in that file"), ("operator-key = admin", ".pub file"),
+                          (f"operator-key = read {key}\noperator-key = admin {key}", ":2: operator-key: found the key of an earlier line"),
+                          ("ssh-port = 7922", "which ssh-port uses too")):
+        path = cluster.write(f"{line}\n{cluster.cluster_file()}")
+        assert message in cluster.run("cluster", "connect", path, cluster.host_keys, key="new", cluster=None, code=1).stderr
+    lines = cluster.host_keys.read_text().splitlines()
+    for text, message in (("\r\n".join(lines[1:]), "no key for data1"), (f"\n{lines[0][:-1]}", 'keys:2: found "data1')):
+        (tmp_path / "keys").write_text(text)
+        assert message in cluster.run("cluster", "connect", cluster.write(), tmp_path / "keys", key="new", cluster=None, code=1).stderr
+    assert not cluster.folder("new").exists()
+
+
+def test_the_host_key_of_a_secret_key_never_changes(tmp_path):
+    """Clients have pinned it."""
+    (tmp_path / "node.conf").write_text(f"name = data1\nsecret-key = {'B' * 42}A=\n")
+    assert output("env", f"SUPERVISOR_CONFIG={tmp_path}", BINARY, "host-key") == (
+        "data1 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL1EJUJJGdNryIYTxaq2sm+emICUNvb6v2DDpWr3nUFk\n")
