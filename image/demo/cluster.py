@@ -14,6 +14,7 @@ import tempfile
 
 import application
 import host
+from access import Access
 from application import Share
 from baking import php
 from machine import Machine
@@ -66,13 +67,13 @@ def wants_database(sites):
     return any(DATABASE in share.lines for share in sites)
 
 
-def cluster_file(keys, sites, php_version=None):
+def cluster_file(keys, sites, php_version=None, top=()):
     """The text of cluster.conf; keys: node name -> public key, the host's as well if it is a member."""
     lines = ["cluster = demo", f"voters = {' '.join(VOTERS)}"]
     lines += ["strict-reads = yes"] if STRICT_READS else []
     lines += ["database = db"] if wants_database(sites) else []
     lines += [f"php-version = {php_version}"] if php_version and "php-version" not in OPTIONS else []
-    lines += OPTIONS.splitlines()
+    lines += [*top, *OPTIONS.splitlines()]
     for name, (role, number) in NODES.items():
         lines += ["", f"[node {name}]", f"role = {role}", f"address = {NETWORK}.{number}/24", f"key = {keys[name]}"]
         if role == "data":
@@ -106,6 +107,7 @@ class Cluster:
         self.app = application.place(app) if app else None
         self.shares = []  # known when prepared
         self.app_share = None
+        self.access = Access(build, state.cluster)
         self.cold_spare = cold_spare
         self.database = database
         self.given_images = images
@@ -245,7 +247,8 @@ class Cluster:
             return file.read()
 
     def _write_config(self):
-        text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None)
+        text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None,
+                            self.access.cluster_lines())
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():

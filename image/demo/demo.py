@@ -36,6 +36,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   status [--json]       machines, how far they are, memory, links that are not whole
   down                  power off in order: web, php, data. Disks stay
   reset                 power cut, then remove keys and disks
+  client ARG…           `supervisor -H` for this cluster, by SSH: client status, client site add shop.example, client --node php1 why
   ctl NODE ARG…         run `supervisor ARG…` in a machine; its output and exit code are passed on. Here and with `read`, NODE may be the path
                         of the socket behind any other machine's port supervisor.ctl
   apply FILE|DIR        give the running cluster another cluster.conf, perhaps with services and profiles: state/cluster has the first one
@@ -212,6 +213,8 @@ class Demo:
         for above, port in ((recipe.HTTPS_ABOVE, 443), (recipe.SSH_ABOVE, 22)):
             if not why_not_free(self.port + above):
                 command += [f"--forward=127.0.0.1:{self.port + above}={recipe.WEB_ADDRESS}:{port}"]
+        command += self.cluster.access.prepare({name: f"{recipe.NETWORK}.{number}" for name, (_, number) in recipe.NODES.items()},
+                                               [self.port + above for above in (0, recipe.HTTPS_ABOVE, recipe.SSH_ABOVE)])
         # What the machines may reach outside, for tests: "ADDRESS:PORT=SOCKET …".
         command += [f"--service={service}" for service in os.environ.get("DEMO_SERVICES", "").split()]
         command += [self.host.datagrams(self.numbers())] if self.spare else []
@@ -796,6 +799,7 @@ def verb_console(demo, words):
 
 VERBS = {
     None: verb_foreground, "up": verb_up, "down": verb_down, "reset": verb_reset, "status": verb_status,
+    "client": lambda demo, words: demo.cluster.access.client(words),
     "ctl": verb_ctl, "apply": verb_apply, "read": verb_read, "signal": verb_signal, "clock": verb_clock,
     "kill": verb_kill, "stop": verb_stop, "start": verb_start,
     "hang": verb_process("hang", signal.SIGSTOP), "resume": verb_process("resume", signal.SIGCONT), "slow": verb_slow, "pause": verb_pause,

@@ -12,7 +12,7 @@
 
 #include "fabric.h"
 
-enum { FORWARDS_MAX = 8, UPLINK_POLLS_MAX = 512 /* slirp's and ours */ };
+enum { FORWARDS_MAX = 16, UPLINK_POLLS_MAX = 512 /* slirp's and ours */ };
 
 struct uplink;
 
