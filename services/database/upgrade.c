@@ -23,6 +23,7 @@
 #define STATEMENTS  "/usr/share/mysql/upgrade.sql" /* image/baking/mariadb.py */
 #define FIRST_SQL   "first.sql"
 #define FAILED	    "failed"
+#define TRIES	    3
 #define OPTIONS_MAX 64
 #define NOTE_BYTES  64
 #define AHEAD_BYTES (128 << 10) /* of more at a time the kernel may leave out the rest */
@@ -422,6 +423,16 @@ static bool check_tables(const char *place, const char *which, const char *datab
 	return client_ended_well(client_run(0, 1, check));
 }
 
+/* The server is in use: a statement can lose a deadlock, for example with the loading of the time zones. Every statement can be repeated. */
+static bool upgrade_tables(const char *place)
+{
+	for (int try = 0; try < TRIES; try++)
+		if (check_tables(place, "--databases", "mysql") && change_own_tables(place) &&
+		    check_tables(place, "--all-databases", "--skip-database=mysql"))
+			return true;
+	return false;
+}
+
 bool upgrade_has_failed(const char *directory)
 {
 	char path[PATH_MAX];
@@ -438,8 +449,7 @@ int upgrade_finish(const char *directory, const char *socket)
 	snprintf(place, sizeof(place), "--socket=%s", socket);
 	remove_note(directory, FAILED);
 	worker_status("upgrading the tables to MariaDB %s", files.number);
-	if (!check_tables(place, "--databases", "mysql") || !change_own_tables(place) ||
-	    !check_tables(place, "--all-databases", "--skip-database=mysql")) {
+	if (!upgrade_tables(place)) {
 		log_warnx("not all tables are upgraded to MariaDB %s", files.number);
 		write_note(directory, FAILED, "");
 		return -1;

@@ -171,6 +171,18 @@ def test_a_power_cut_at_each_step():
         cluster.assert_new()
 
 
+@pytest.mark.timed("it has to catch a statement")
+def test_a_statement_that_is_aborted_once_does_not_fail_the_upgrade():
+    """The upgrade lost a deadlock with the service that loads the time zones, and then waited for an operator."""
+    with Cluster("data1") as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        upgrade = pool.submit(cluster.upgrade, "--yes")
+        wait_for("the new version", lambda: cluster.version.read_text().startswith(NEW))
+        session, = wait_for("a statement", lambda: cluster.ask("SELECT id FROM information_schema.processlist WHERE info LIKE 'ALTER TABLE%'"))
+        cluster.ask(f"KILL {session}")
+        assert upgrade.result().returncode == 0, upgrade.result().stderr
+        cluster.assert_new()
+
+
 @pytest.mark.timed("real leases")
 def test_pages_are_served_throughout():
     """A system-versioned table appeared empty until the last step had rebuilt it."""
