@@ -37,6 +37,7 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         cluster.wait_home()
         assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]
         wait_placed(cluster, "8.2 in use, 8.4 in use")
+        assert "mprotect" not in cluster.do("php1", "log", "php-cgi@a.example")
         both = pathlib.Path(cluster.state.cluster, "cluster.conf").read_text(encoding="ascii")
         both = both.replace("[share a.example]\n", "[share a.example]\ncron = * * * * * php task.php\n")
         with Visitors(cluster, timeout=120) as visitors:
