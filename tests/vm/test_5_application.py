@@ -4,7 +4,7 @@ import os
 import sys
 import time
 
-from nodes import TOP, wait_for
+from nodes import DEADLINE_S, TOP, wait_for
 from reader import Reader
 
 sys.path.append(os.path.join(TOP, "tests", "helpers"))
@@ -12,7 +12,6 @@ from wiki import Writer, pack, picture  # noqa: E402
 
 PAGE = "doku.php?id=order"
 TEXT = "====== Order ======\nTwelve boxes, {} {{{{:order.png|The boxes}}}}"
-PATIENCE_S = 20  # of a browser that was being answered by a web machine when it died
 ONE_BY_ONE = ("data1", "php1", "web1")
 
 
@@ -21,7 +20,7 @@ def test_a_wiki_is_written_and_read_while_machines_die(cluster, measured, tmp_pa
     pack(tmp_path / "wiki.tar.gz")
     with open(tmp_path / "wiki.tar.gz", "rb") as archive:
         cluster.feed("data1", ["fill", "a.example/wiki"], archive)
-    writer, content = Writer(f"http://127.0.0.1:{cluster.port}/wiki/", PATIENCE_S), picture()
+    writer, content = Writer(f"http://127.0.0.1:{cluster.port}/wiki/", DEADLINE_S), picture()
     wait_for("the PHP machines see it", lambda: writer.ask("doku.php")[0] == 200)
     writer.install()
     writer.log_in()
