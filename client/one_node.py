@@ -10,6 +10,8 @@ import sys
 import tarfile
 import tempfile
 import threading
+import zlib
+from collections.abc import Iterator
 from typing import IO
 
 from clusters import ClientError, Node, UsageError
@@ -17,6 +19,8 @@ from command import Command
 from transport import Transport, exit_code
 
 SMALL_BYTES = 1 << 20  # services/operator/serve.c
+BLOCK_BYTES = 1 << 16
+COMPRESSED = (b"\x1f\x8b", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"BZh", b"PK\x03\x04")
 ASKS = ("apply", "site add", "site remove", "fence confirm", "fence discard", "database upgrade")
 
 
@@ -31,7 +35,7 @@ class Request:
 def standard_input() -> IO[bytes]:
     if sys.stdin.isatty():
         raise UsageError("no FILE, and standard input is a terminal")
-    return sys.stdin.buffer
+    return open(0, "rb", closefd=False)  # Python cannot exit while a thread reads sys.stdin
 
 
 def read(path: str) -> bytes:
@@ -92,18 +96,31 @@ def prepare(command: Command) -> Request:
     return request
 
 
+def compressed(stream: IO[bytes]) -> Iterator[bytes]:
+    """Plain tar and SQL can look complete when the connection breaks between two files or statements. gzip cannot."""
+    block = stream.read(BLOCK_BYTES)
+    gzip = None if not block or block.startswith(COMPRESSED) else zlib.compressobj(1, wbits=16 + zlib.MAX_WBITS)
+    while block:
+        yield gzip.compress(block) if gzip else block
+        block = stream.read(BLOCK_BYTES)
+    yield gzip.flush() if gzip else b""
+
+
 def send(request: Request, pipe: IO[bytes]) -> None:
-    with contextlib.suppress(OSError), pipe:
-        pipe.write(request.data)
-        pipe.flush()
-        if request.terminal:
-            pipe.write(os.read(0, 4096))  # one line: no verb asks twice
+    try:
+        with contextlib.suppress(BrokenPipeError), pipe:
+            pipe.writelines(compressed(request.stream) if request.stream else [request.data])
+            pipe.flush()
+            if request.terminal:
+                pipe.write(os.read(0, 4096))  # one line: no verb asks twice
+    except OSError as error:
+        print(f"supervisor: read the input: {error.strerror}", file=sys.stderr)
 
 
 def run(transport: Transport, node: Node, request: Request) -> int:
-    if node not in transport.cluster.vms or not (request.data or request.terminal):
-        return exit_code(node, transport.start(node, request.words, stdin=request.stream or subprocess.DEVNULL))
-    prefix = [f"--input={len(request.data)}", *["--terminal"] * request.terminal]
+    prefix = []
+    if node in transport.cluster.vms and (request.data or request.terminal):
+        prefix = [f"--input={len(request.data)}", *["--terminal"] * request.terminal]
     process = transport.start(node, prefix + request.words, stdin=subprocess.PIPE)
     threading.Thread(target=send, args=(request, process.stdin), daemon=True).start()
     return exit_code(node, process)

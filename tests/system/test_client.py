@@ -182,15 +182,20 @@ def test_a_node_cannot_pass_for_another_whatever_ssh_config_says(cluster, tmp_pa
     cluster.run("--node=php1", "version", cluster=str(folder))
 
 
-def test_a_jump_host_and_an_agent_work(cluster, tmp_path):
+def test_a_jump_host_an_agent_and_a_hosts_own_sshd_work(cluster, tmp_path):
     """The client runs on php1, from where only the jump host leads in."""
     folder = shutil.copytree(cluster.folder("admin"), tmp_path / "copy")
     key = cluster.directory / "admin"
-    (tmp_path / "sshd.conf").write_text(f"HostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nUsePAM no\n")
+    (tmp_path / "sshd.conf").write_text(f"HostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nUsePAM no\n"
+                                        f"SetEnv PATH={os.path.dirname(BINARY)}\n")
+    stored = json.loads((folder / "cluster.json").read_text())
+    stored["nodes"].append({"name": "host3", "role": "host", "address": OWN_ADDRESS, "operates": False})
+    (folder / "cluster.json").write_text(json.dumps(stored))
     (tmp_path / "passwd").write_text("root:*:0:0::/:/bin/sh\nsshd:*:1:1::/:/bin/false\n")
     (tmp_path / "jump").write_text(f"mount --bind {tmp_path}/passwd /etc/passwd; mount -t tmpfs run /run; mkdir -m 755 /run/sshd\n"
                                    f"[ ! -e /etc/shadow ] || mount --bind /dev/null /etc/shadow; exec /usr/sbin/sshd -i -f {tmp_path}/sshd.conf\n")
-    (folder / "ssh_config").write_text(f"Host *.testing\nProxyJump jump\nHost jump\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n"
+    (folder / "ssh_config").write_text("Host data?.testing\nProxyJump jump\nHost jump host3.testing\n"
+                                       "StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n"
                                        f"ProxyCommand nsenter --net=/run/netns/{cluster.network.hub} unshare --mount sh -e {tmp_path}/jump\n")
     with subprocess.Popen(["ssh-agent", "-D", "-a", tmp_path / "agent"], stdout=subprocess.PIPE) as agent:
         try:
@@ -198,6 +203,7 @@ def test_a_jump_host_and_an_agent_work(cluster, tmp_path):
             environment = ("env", f"SSH_AUTH_SOCK={tmp_path}/agent")
             output(*environment, "ssh-add", key)
             assert "a.example" in output(*environment, *cluster.command("site", "list", cluster=str(folder), inside=cluster.network.name(2)))
+            assert output(*environment, *cluster.command("--node=host3", "version", cluster=str(folder))) == output(BINARY, "version")
         finally:
             agent.terminate()
 

@@ -1,13 +1,29 @@
 """An operator steers the six VMs by `supervisor -H` alone, while the database's node dies."""
 
 import json
+import os
 import re
+import subprocess
+import tarfile
 
 from nodes import NODES, longer_timers, own_machines, wait_for
+from test_sites import apply
 
 SITE = "shop.example"
 PROBE = "<?php @fsockopen($_GET['to'], 7922, $error, $text, 30); echo $error;"
 EPERM = "1"
+
+
+def interrupt_an_upload(cluster):
+    """Each file is one block of the archive, so tar alone would take any part of it for the whole."""
+    command = [*cluster.command([]), "--state", cluster.state.path, "client", "--node=data1", "fill", f"{SITE}/half"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as client:
+        client.stdin.write(b"".join(tarfile.TarInfo("./" + os.urandom(40).hex()).tobuf() for _ in range(400)))
+        client.stdin.flush()
+        wait_for("its start", lambda: f"fill {SITE}/half" in cluster.do("data1", "log", "operator"))
+        client.terminate()
+        client.wait()
+    wait_for("its end", lambda: "exit code" in cluster.do("data1", "log", "operator", "--lines=1"))
 
 
 def test_a_site_is_set_up_and_changed_while_a_data_node_dies(tmp_path):
@@ -21,6 +37,10 @@ def test_a_site_is_set_up_and_changed_while_a_data_node_dies(tmp_path):
         cluster.make_site()
         cluster.up("--database")
         cluster.wait_home()
+        text = cluster.do("data1", "config")
+        apply(cluster, re.sub("operator-key.*", "", text))  # as a cluster that was built without the client
+        wait_for("no node listens", lambda: cluster.demo("client", "status", code=None).returncode == 3)
+        apply(cluster, text)
         wait_for("a healthy cluster", lambda: succeeds("status"), 300)
         screen = client("status")
         print(screen)
@@ -33,8 +53,10 @@ def test_a_site_is_set_up_and_changed_while_a_data_node_dies(tmp_path):
         wait_for("its pages", lambda: cluster.get("/probe.php?to=127.0.0.1", SITE)[0] == 200)
         for address in NODES.values():
             assert cluster.get(f"/probe.php?to={address}", SITE) == (200, EPERM)
+        interrupt_an_upload(cluster)
+        client("--node=data1", "fill", f"{SITE}/half", tmp_path / "site")  # refused if anything is there
         (tmp_path / "dump.sql").write_text("CREATE TABLE orders (item TEXT); INSERT INTO orders VALUES ('twelve boxes');\n")
-        wait_for("its database", lambda: SITE in client("database"))
+        wait_for("its database", lambda: "shop_example" in client("database"))
         client("database", "load", SITE, tmp_path / "dump.sql")
 
         cluster.demo("kill", "data2")
@@ -53,6 +75,3 @@ def test_a_site_is_set_up_and_changed_while_a_data_node_dies(tmp_path):
         client("--node=php2", "poweroff")
         client("--node=web1", "poweroff")
         wait_for("an outage", lambda: json.loads(client("status", "--json", code=None))["state"] == "critical", 300)
-        for node in ("data1", "php1"):
-            cluster.demo("kill", node)
-        assert client("status", code=3).startswith("demo: UNKNOWN")
