@@ -18,7 +18,8 @@ def interrupt_an_upload(cluster):
     """Each file is one block of the archive, so tar alone would take any part of it for the whole."""
     command = [*cluster.command([]), "--state", cluster.state.path, "client", "--node=data1", "fill", f"{SITE}/half"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as client:
-        client.stdin.write(b"".join(tarfile.TarInfo("./" + os.urandom(40).hex()).tobuf() for _ in range(400)))
+        names = ["first.txt", *(os.urandom(40).hex() for _ in range(400))]
+        client.stdin.write(b"".join(tarfile.TarInfo(name).tobuf() for name in names))
         client.stdin.flush()
         wait_for("its start", lambda: f"fill {SITE}/half" in cluster.do("data1", "log", "operator"))
         client.terminate()
@@ -54,7 +55,8 @@ def test_a_site_is_set_up_and_changed_while_a_data_node_dies(tmp_path):
         for address in NODES.values():
             assert cluster.get(f"/probe.php?to={address}", SITE) == (200, EPERM)
         interrupt_an_upload(cluster)
-        client("--node=data1", "fill", f"{SITE}/half", tmp_path / "site")  # refused if anything is there
+        client("--node=data1", "fill", f"{SITE}/half", tmp_path / "site")
+        assert cluster.get("/half/first.txt", SITE)[0] == 404
         (tmp_path / "dump.sql").write_text("CREATE TABLE orders (item TEXT); INSERT INTO orders VALUES ('twelve boxes');\n")
         wait_for("its database", lambda: "shop_example" in client("database"))
         client("database", "load", SITE, tmp_path / "dump.sql")
