@@ -1,5 +1,5 @@
 /*
- * Worker `@operator`: runs the commands that login.c passes on. A command is quoted as for a shell,
+ * Worker `@operator PORT`: runs the commands that login.c passes on. A command is quoted as for a shell,
  * but nothing in it is expanded:
  *
  *   [--input=BYTES [--terminal]] VERB ARGUMENT…
@@ -27,6 +27,7 @@
 #include "src/base/subprocess.h"
 #include "src/cli/confirm.h"
 #include "src/cli/verbs.h"
+#include "src/process/clients.h"
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
 #include "src/worker/worker.h"
@@ -36,7 +37,8 @@
 #define LOGGED_BYTES  400
 #define COMMANDS_MAX  16   /* at once, and as many more for each higher role */
 #define LOOK_MS	      5000 /* between two checks that a running command's key is still valid */
-#define LAST_REPLY_MS 500
+#define LAST_REPLY_MS 5000
+#define PAUSE_MS      50
 
 struct request {
 	struct handover session;
@@ -215,20 +217,27 @@ static int serve(void *owner, int fd, size_t others)
 	return socket_send_all(fd, &code, 1) ? 0 : 1;
 }
 
-/* sshd stops after this service, and the response to `reboot` has to pass through both. */
+static struct listen_def sshd = {.socket_type = SOCK_STREAM};
+
+/* sshd stops after this service. The response to `reboot` has arrived when its client disconnects. */
 static void stop_later(int number)
 {
 	(void)number;
-	poll(NULL, 0, LAST_REPLY_MS);
+	for (int ms = 0; ms < LAST_REPLY_MS && clients_accepted(&sshd) > 0; ms += PAUSE_MS)
+		poll(NULL, 0, PAUSE_MS);
 	_exit(0);
 }
 
 int operator_worker(int argc, char **argv)
 {
-	if (argc != 1) {
-		log_warnx("found %s, expected no argument", argv[1]);
+	int64_t port = 0;
+
+	if (argc != 2 || !number_in(argv[1], 1, UINT16_MAX, &port)) {
+		log_warnx("expected the PORT of sshd");
 		return 2;
 	}
+	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+	memcpy(&sshd.address, &any, sizeof(any));
 	sigaction(SIGTERM, &(struct sigaction){.sa_handler = stop_later}, NULL);
 	clients_serve(serve, NULL);
 }

@@ -303,9 +303,15 @@ def test_an_interrupted_command_leaves_nothing_running(cluster, node):
     wait_for("all have ended", lambda: not left())
 
 
+@pytest.mark.timed("the node waits five seconds for its client")
+def test_the_response_to_poweroff_arrives(cluster):
+    done = cluster.run("--node=web1", "poweroff", key="operate", code=None)
+    cluster.nodes["web1"].supervised.process.wait(DEADLINE_S)
+    cluster.stop("web1")
+    assert done.returncode == 0, done.stderr
+
+
 def test_the_client_works_without_the_first_data_node_and_says_that_it_is_down(cluster):
-    cluster.run("--node=data1", "poweroff", key="operate")
-    cluster.nodes["data1"].supervised.process.wait(DEADLINE_S)
     cluster.stop("data1")
     cluster.run("site", "add", "c.example", "--yes")
     cluster.wait_sites("a.example", "c.example")

@@ -578,7 +578,7 @@ def test_config_disk_holds_the_node_and_the_cluster(up):
         assert tar.getmember("node.conf").mode == 0o600
     assert node.startswith("name = php1\nsecret-key = ")
     assert len(base64.b64decode(node.split()[-1])) == 32
-    assert cluster.count("[node ") == 6 and cluster.count("key = ") == 6
+    assert cluster.count("[node ") == 6 and cluster.count("\nkey = ") == 6
     assert (up.state / "disks/php1-config.raw").stat().st_mode & 0o077 == 0
     assert (up.state / "disks/php1-config.raw").stat().st_size % 512 == 0
 
