@@ -10,7 +10,8 @@ enum operator_role { OPERATOR_READ, OPERATOR_OPERATE, OPERATOR_ADMIN, OPERATOR_N
 const char *operator_role_name(enum operator_role role);
 bool operator_role_parse(const char *name, enum operator_role *role);
 
-/* `word`: a verb, its arguments and NULL. A verb or option that roles.c does not list needs admin. */
+/* `word`: a verb, its arguments and NULL. A verb or option that roles.c does not list needs
+ * admin. */
 enum operator_role operator_role_needed(char *const word[]);
 
 #endif

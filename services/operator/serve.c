@@ -1,5 +1,6 @@
 /*
- * Worker `@operator PORT`: runs the commands that login.c passes on. A command is quoted as for a shell,
+ * Worker `@operator PORT`: runs the commands that login.c passes on. A command is quoted as for a
+ * shell,
  * but nothing in it is expanded:
  *
  *   [--input=BYTES [--terminal]] VERB ARGUMENT…
@@ -219,7 +220,8 @@ static int serve(void *owner, int fd, size_t others)
 
 static struct listen_def sshd = {.socket_type = SOCK_STREAM};
 
-/* sshd stops after this service. The response to `reboot` has arrived when its client disconnects. */
+/* sshd stops after this service. The response to `reboot` has arrived when its client
+ * disconnects. */
 static void stop_later(int number)
 {
 	(void)number;

@@ -19,7 +19,8 @@
 #define DATA "/data"
 
 /*
- * A user that no site has. Removed sites keep theirs, because they keep their files; one that is added again gets it back.
+ * A user that no site has. Removed sites keep theirs, because they keep their files; one that is
+ * added again gets it back.
  * 0 after a message.
  */
 static uint32_t choose_user(const struct cluster *cluster, const char *name)

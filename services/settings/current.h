@@ -1,4 +1,5 @@
-/* Cluster files, for the verbs that show or edit them. Results are in the arena, or NULL after a message. */
+/* Cluster files, for the verbs that show or edit them. Results are in the arena, or NULL after a
+ * message. */
 #ifndef SERVICES_SETTINGS_CURRENT_H
 #define SERVICES_SETTINGS_CURRENT_H
 

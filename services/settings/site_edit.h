@@ -1,4 +1,5 @@
-/* Adds and removes a site's section in the text of a cluster file. All other lines stay. Results are in the arena, or NULL after a message. */
+/* Adds and removes a site's section in the text of a cluster file. All other lines stay. Results
+ * are in the arena, or NULL after a message. */
 #ifndef SERVICES_SETTINGS_SITE_EDIT_H
 #define SERVICES_SETTINGS_SITE_EDIT_H
 

@@ -69,7 +69,8 @@ static bool is_at_work(const struct instance *instance)
 {
 	const struct service_def *def = instance->def;
 
-	/* A process that has not run since the stop signal is still in accept(2). When it runs, it takes a waiting client even if it has been killed. */
+	/* A process that has not run since the stop signal is still in accept(2). When it runs, it
+	 * takes a waiting client even if it has been killed. */
 	if (cgroup_signal_is_pending(instance->cgroup_fd, def->stop_signal))
 		return true;
 	for (size_t i = 0; i < def->listen_count; i++)
