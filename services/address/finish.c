@@ -21,7 +21,7 @@
 #define ASK_EVERY_MS 50
 #define ASK_MS	     100 /* for the answer to a question about the lease */
 #define MARGIN_MS    200 /* of the lease's time, that must be left */
-#define EXTEND_MS    250 /* whoever hangs here is killed after that */
+#define EXTEND_MS    250 /* the least time that this process gets before it is killed */
 #define QUIET_MS     250 /* the next question of a page that asks one after the other has come */
 #define VISITS_MAX   256 /* ended in a round; those beyond are found by the next */
 #define ROUNDS	     16
@@ -64,6 +64,7 @@ struct visits {
 	struct inet_diag_sockid id[VISITS_MAX];
 	/* Pages that were there at some moment, by their cookies: only they are waited for. */
 	enum { ALL, NOTE_EARLY, ONLY_EARLY } who;
+	uint64_t shut_ms; /* if set, only earlier requests count, until their response begins */
 	size_t early_count;
 	uint32_t early[EARLY_MAX][2];
 };
@@ -93,6 +94,13 @@ static bool is_early(struct visits *visits, const uint32_t cookie[2])
 	return false;
 }
 
+static bool is_unanswered_since(const struct tcp_info *info, uint64_t since_ms)
+{
+	return info->tcpi_last_data_recv + LONG_MS >= loop_now_ms() - since_ms &&
+	       (info->tcpi_bytes_sent == 0 ||
+		info->tcpi_last_data_recv < info->tcpi_last_data_sent);
+}
+
 static void see(const struct tcp_connection *connection, void *context)
 {
 	const struct tcp_info *info = &connection->info;
@@ -105,6 +113,7 @@ static void see(const struct tcp_connection *connection, void *context)
 		is_owed(&connection->message, info, visits->fresh_ms) &&
 		info->tcpi_last_data_recv >= visits->from_ms &&
 		info->tcpi_last_data_recv < visits->to_ms &&
+		(!visits->shut_ms || is_unanswered_since(info, visits->shut_ms)) &&
 		(visits->who == ALL || is_early(visits, connection->message.id.idiag_cookie));
 	if (visits->end && visits->count < VISITS_MAX)
 		visits->id[visits->count++] = connection->message.id;
@@ -157,6 +166,15 @@ static uint64_t sure_until(const char *lease, uint64_t known)
 	return sure.until_ms;
 }
 
+/* Asks for all the time that the lease leaves: a busy host can pause this machine at any step. */
+static void extend(uint64_t until_ms)
+{
+	const uint64_t earliest_ms = loop_now_ms() + MARGIN_MS + EXTEND_MS;
+
+	worker_extend(EXTEND_MS +
+		      (until_ms > earliest_ms ? (uint32_t)(until_ms - earliest_ms) : 0));
+}
+
 /* As `visits` says. False: somebody is owed an answer at end_ms still, or when the lease is not
  * sure for long any more (*until_ms, as it is known). */
 static bool wait_for_answers(struct netlink *netlink, struct visits *visits, uint64_t *until_ms,
@@ -165,15 +183,14 @@ static bool wait_for_answers(struct netlink *netlink, struct visits *visits, uin
 	uint64_t asked_ms = loop_now_ms();
 
 	while (look(netlink, visits) > 0) {
-		uint64_t now_ms = loop_now_ms();
-		if (now_ms >= end_ms || now_ms + MARGIN_MS >= *until_ms)
-			return false;
-		if (now_ms >= asked_ms + ASK_EVERY_MS) {
-			asked_ms = now_ms;
-			worker_extend(EXTEND_MS);
+		/* First: after a pause, the lease may have been renewed meanwhile. */
+		if (loop_now_ms() >= asked_ms + ASK_EVERY_MS) {
+			asked_ms = loop_now_ms();
 			*until_ms = sure_until(visits->address->name, *until_ms);
-			continue;
+			extend(*until_ms);
 		}
+		if (loop_now_ms() >= end_ms || loop_now_ms() + MARGIN_MS >= *until_ms)
+			return false;
 		poll(NULL, 0, LOOK_MS);
 	}
 	return true;
@@ -198,6 +215,20 @@ static void wait_for_the_long(struct netlink *netlink, struct visits *visits, ui
 	visits->who = ALL;
 }
 
+/* Slow pages that were requested before new clients were shut out. Long downloads and later requests
+ * on open connections do not count: on a busy site they would always take the whole time. */
+static void wait_for_slow_pages(struct netlink *netlink, struct visits *visits, uint64_t *until_ms,
+				uint64_t shut_ms)
+{
+	visits->shut_ms = shut_ms;
+	const bool any = look(netlink, visits) > 0;
+	wait_for_answers(netlink, visits, until_ms, shut_ms + visits->patience->finish_ms);
+	visits->shut_ms = 0;
+	if (any)
+		wait_for_answers(netlink, visits, until_ms,
+				 loop_now_ms() + visits->patience->shut_ms);
+}
+
 /* With new visitors let in, then without, and again if that takes somebody longer: the door is shut
  * when this returns, if it can be. */
 static void answer_all(struct netlink *netlink, struct visits *visits, int interface,
@@ -208,12 +239,13 @@ static void answer_all(struct netlink *netlink, struct visits *visits, int inter
 
 	for (;;) {
 		wait_for_the_long(netlink, visits, &until_ms, end_ms);
-		worker_extend(EXTEND_MS);
+		extend(until_ms);
 		int door = shut_door(visits->address, interface);
 		if (door < 0)
 			log_warn("%s: keep new visitors out while the last ones are answered",
 				 visits->address->name);
-		worker_extend(EXTEND_MS);
+		const uint64_t shut_ms = loop_now_ms();
+		extend(until_ms);
 		until_ms = sure_until(visits->address->name, until_ms);
 		visits->from_ms = 0;
 		visits->to_ms = patience->finish_ms;
@@ -222,8 +254,13 @@ static void answer_all(struct netlink *netlink, struct visits *visits, int inter
 			visits->fresh_ms = QUIET_MS;
 		if (wait_for_answers(netlink, visits, &until_ms,
 				     loop_now_ms() + patience->shut_ms) ||
-		    door < 0 || loop_now_ms() >= end_ms || loop_now_ms() + MARGIN_MS >= until_ms)
+		    door < 0 || loop_now_ms() + MARGIN_MS >= until_ms)
 			return;
+		if (loop_now_ms() >= end_ms) {
+			if (!visits->address->database)
+				wait_for_slow_pages(netlink, visits, &until_ms, shut_ms);
+			return;
+		}
 		close(door);
 	}
 }
@@ -263,7 +300,7 @@ bool finish_visits(const struct cluster_address *address, uint16_t files_port, i
 
 	if (until_ms <= loop_now_ms() + MARGIN_MS)
 		return false;
-	worker_extend(EXTEND_MS);
+	extend(until_ms);
 	struct visits *visits = visits_to(address, &netlink);
 	if (!visits)
 		return false;

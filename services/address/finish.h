@@ -7,8 +7,8 @@
  * connection is dropped by a program in the kernel (XDP), and sent again by the visitor's TCP, a
  * second later, to whoever has the address then. (Not earlier: one long answer would keep all
  * others out.) Those who came just before are answered too; if a second is not enough for it,
- * others are let in again meanwhile, and all begins anew. Who is still there in the end, or has
- * waited for five seconds, is told, by a reset.
+ * others are let in again meanwhile, and all begins anew. The last round also waits for slow pages.
+ * Who is still there in the end, or has waited for five seconds, is told, by a reset.
  *
  * The visitors of a database are pages, which ask again and again: those that are there are waited
  * for until they have ended, with new ones let in, then those that came meanwhile, without.
@@ -24,7 +24,7 @@
 
 /*
  * Returns when the address should be taken away: at once, and without having done anything, unless
- * the lease is held and will be for a while; at the latest after 6 s, a database's after 33 s.
+ * the lease is held and will be for a while; at the latest after 11 s, a database's after 33 s.
  * `interface`: its index; `files_port`: whose visitors are not waited for, since they send and
  * fetch files for hours, and go on from there. Says what went wrong. Whether nobody is connected
  * any more.

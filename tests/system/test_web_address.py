@@ -319,6 +319,19 @@ def test_who_has_just_asked_is_waited_for_as_long_as_anybody(site):
     assert not watcher.both
 
 
+def test_a_move_cuts_no_page_of_a_site_that_always_has_slow_ones_running(site):
+    """The move waited in vain for a quiet moment, and then gave the last requests one second."""
+    with concurrent.futures.ThreadPoolExecutor(64) as pool:
+        pages = [pool.submit(site.ask, "/slow", DEADLINE_S)]
+        wait_for("the first page runs", lambda: site.visitors("web1") == 1)
+        moved = pool.submit(site.nodes["web1"].supervised.ctl, "lease", "move", "web")
+        while not moved.done():
+            pages.append(pool.submit(site.ask, "/slow", DEADLINE_S))
+            time.sleep(0.4)
+        assert moved.result().returncode == 0
+        assert {page.result() for page in pages} == {"web1", "web2"}
+
+
 def test_who_would_wait_for_longer_than_the_move_does_is_told(site):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         begin = time.monotonic()
