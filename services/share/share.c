@@ -311,6 +311,8 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
 	uint64_t announced_ms = 0;
+	/* The last response, or the first announcement after it: a new server needs its own time. */
+	uint64_t seen_ms = probe->heard_ms;
 	const int arp = moved_listen(own);
 
 	while (!stuck) {
@@ -318,7 +320,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			{.fd = signals, .events = POLLIN},
 			{.fd = probe->child > 0 ? probe->answers : -1, .events = POLLIN},
 			{.fd = arp, .events = POLLIN}};
-		const uint64_t quiet_ms = loop_now_ms() - probe->heard_ms;
+		const uint64_t quiet_ms = loop_now_ms() - seen_ms;
 		const int left_ms = silent		    ? SERVER_PROBE_INTERVAL_MS
 				    : quiet_ms < SILENCE_MS ? (int)(SILENCE_MS - quiet_ms)
 							    : 0;
@@ -340,6 +342,8 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 		const int heard = wait[1].revents != 0 ? server_probe_hear(probe) : 0;
 		if (heard < 0)
 			break;
+		if (heard > 0)
+			seen_ms = probe->heard_ms;
 		if (heard > 0 && silent) {
 			log_info("%s: its server answers again", mounted->directory);
 			worker_status("mounted");
@@ -347,8 +351,11 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			silent = false;
 			requests = (struct stuck){0};
 		}
-		if (wait[2].revents != 0 && moved_announced(arp, server))
+		if (wait[2].revents != 0 && moved_announced(arp, server)) {
+			if (seen_ms == probe->heard_ms)
+				seen_ms = loop_now_ms();
 			server_announced(probe, server, &announced_ms);
+		}
 	}
 	if (arp >= 0)
 		close(arp);
