@@ -225,7 +225,8 @@ class Accelerator:
             return ["-machine", machine + ",accel=kvm", "-cpu", "host"]
         # Of what qemu64 lacks, what the kernel's checksums and random numbers use. `max` brings five-level page tables.
         # An ioeventfd saves KVM an exit; here it only costs a change of threads for each request.
-        return ["-machine", machine, "-accel", "tcg,tb-size=256", "-global", "virtio-pci.ioeventfd=off",
+        # A machine stalls when its buffer of translated code is full. Only the used part costs memory.
+        return ["-machine", machine, "-accel", "tcg,tb-size=1024", "-global", "virtio-pci.ioeventfd=off",
                 "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand"]
 
     def cmdline(self, text):
