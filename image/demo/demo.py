@@ -630,7 +630,9 @@ def verb_apply(demo, words):
             content.write(file.read())
     content.seek(0)
     for machine in demo.cluster.machines.values():
-        if machine.role == "data" and demo.phase(machine)[0] == "ready":
+        # A busy machine responds late, and the last `apply` may still be restarting other services.
+        status = machine.role == "data" and machine.running() and not machine.process.stopped() and demo.node_status(machine, 30)
+        if status and (phase_of(status)[0] == "ready" or ("settings-store", "ready") in [(s["name"], s["state"]) for s in status["services"]]):
             try:
                 return agent.request(demo.state, machine.ctl_ports, agent.FEED, agent.arguments(["apply", "-", "--yes"]), pass_on,
                                      demo.up_seconds, source=content)

@@ -20,6 +20,7 @@ from nodes import TOP, own_machines, recipe, wait_for
 
 OUTSIDE = "10.77.0.250"  # as the machines see it
 VALID_S = 240  # a certificate; it is renewed after two thirds of that
+ORDER_S = 600  # on a busy emulated machine, each of uacme's requests takes seconds
 MEGABYTES = 12
 UPLOAD_KBIT_S = 8000
 
@@ -175,7 +176,7 @@ def kind(cluster):
 def serves(cluster, world, measured):
     begun = time.monotonic()
     orders(cluster, world)
-    wait_for("a certificate", lambda: kind(cluster) == "acme")
+    wait_for("a certificate", lambda: kind(cluster) == "acme", ORDER_S)
     first = cluster.certificate()
     measured("customer: its first certificate from an authority after, s", round(time.monotonic() - begun, 1))
     wait_for("an order while the relay is away", lambda: ordered(cluster, 0))
@@ -188,8 +189,9 @@ def serves(cluster, world, measured):
             if machine["phase"] == "off":
                 cluster.demo("start", node)
         cluster.wait_ready()
+        cluster.wait_home()  # a failback would cut the next upload before there is anything to resume
     wait_for("all orders", lambda: len(set(world.mails())) == 4, 600)
-    wait_for("it is renewed, and shown", lambda: cluster.certificate() != first and kind(cluster) == "acme")
+    wait_for("it is renewed, and shown", lambda: cluster.certificate() != first and kind(cluster) == "acme", ORDER_S)
     ticks = cluster.read("data1", "/data/a.example/ticks").splitlines()
     measured("customer: minutes of a task", len(ticks))
     assert len(ticks) > 3 and not missing_or_double(ticks), ticks

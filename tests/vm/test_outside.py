@@ -5,7 +5,7 @@ import json
 import os
 
 from nodes import own_machines, wait_for
-from test_customer import OUTSIDE, PAGES, World, kind, ordered
+from test_customer import ORDER_S, OUTSIDE, PAGES, World, kind, ordered
 
 
 def test_a_certificate_is_shown_and_an_hourly_limit_outlasts_a_power_cut(tmp_path):
@@ -26,7 +26,7 @@ def test_a_certificate_is_shown_and_an_hourly_limit_outlasts_a_power_cut(tmp_pat
         for number in range(3):
             wait_for("an order", lambda number=number: ordered(cluster, number))
         wait_for("the limit", lambda: cluster.service("data1", "mail")["why"].startswith("2 taken, 0 refused, 1 wait"))
-        wait_for("the authority's certificate", lambda: kind(cluster) == "acme" and cluster.certificate() != self_signed)
+        wait_for("the authority's certificate", lambda: kind(cluster) == "acme" and cluster.certificate() != self_signed, ORDER_S)
 
         cluster.demo("kill", "data1")
         wait_for("the other node to hold it back", lambda: "a.example is at its hourly limit" in json.dumps(cluster.service("data2", "mail")))
