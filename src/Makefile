@@ -106,7 +106,7 @@ endif
 
 # --- the product
 
-$(BUILD)/supervisor.debug: $(OBJECTS) $(OUT)/flags
+$(BUILD)/supervisor.debug: $(OBJECTS) $(OUT)/flags $(OUT)/sources
 	@$(LINK) -o $@ $(OBJECTS) $(LIBS) $(MUSL)/crtn.o
 
 $(BUILD)/supervisor: $(BUILD)/supervisor.debug
@@ -120,9 +120,9 @@ $(BUILD)/supervisor-client: FORCE
 
 # --- the variants for tests: the same code as a library, linked by the program and each test
 
-$(OUT)/libsupervisor.a: $(LIBRARY_OBJECTS)
+$(OUT)/libsupervisor.a: $(LIBRARY_OBJECTS) $(OUT)/sources
 	@rm -f $@
-	@ar rcs $@ $^
+	@ar rcs $@ $(LIBRARY_OBJECTS)
 
 $(OUT)/supervisor: $(OUT)/src/main.o $(OUT)/libsupervisor.a $(OUT)/flags
 	@$(LINK) -o $@ $(OUT)/src/main.o $(OUT)/libsupervisor.a $(LIBS)
@@ -160,7 +160,13 @@ replace = @if cmp -s $(1).new $(1); then rm $(1).new; else mv $(1).new $(1); fi
 
 $(OUT)/flags: FORCE
 	@mkdir -p $(@D)
-	@echo '$(CC) $(CFLAGS) | $(LINK) $(LIBS) | $(SOURCES)' >$@.new
+	@echo '$(CC) $(CFLAGS) | $(LINK) $(LIBS)' >$@.new
+	$(call replace,$@)
+
+# A removed source file must leave the program.
+$(OUT)/sources: FORCE
+	@mkdir -p $(@D)
+	@echo '$(SOURCES)' >$@.new
 	$(call replace,$@)
 
 # --- generated sources
