@@ -66,7 +66,7 @@ void timers_derive(struct timers *t, const struct cluster *cluster, uint32_t wat
 	};
 	t->fence_silence = t->hold > t->gossip_dead ? t->hold : t->gossip_dead;
 	t->drbd_connect_int = t->drbd_ping_int;
-	t->pause = shorter_of(t->drbd_ping_timeout, t->gossip_dead - t->gossip_tick) * 8 / 10;
+	t->pause = shorter_of(t->drbd_ping_timeout, t->fence_silence - t->gossip_tick) * 8 / 10;
 	/* The sick node itself notices before that. */
 	if (t->drbd_timeout)
 		t->drbd_ko_count = (t->disk_patience + lease / 2) / t->drbd_timeout + 1;
