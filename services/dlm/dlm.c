@@ -281,6 +281,22 @@ static int open_link(struct dlm *dlm, const uint8_t boot[WIRE_BOOT_BYTES])
 	return result;
 }
 
+/* A machine that replaces the peer has another key. A reload cannot change the pair otherwise. */
+static void reload_keys(struct dlm *dlm)
+{
+	struct node_identity identity;
+
+	if (!worker_reload(&dlm->context))
+		return;
+	if (!dlm->context.peer)
+		fatalx("cluster.conf no longer has the other data node");
+	dlm->link.self = dlm->context.self;
+	dlm->link.peer = dlm->context.peer;
+	worker_load_identity(&identity);
+	link_set_keys(&dlm->link, dlm->context.peer, identity.secret_key);
+	explicit_bzero(&identity, sizeof(identity));
+}
+
 static int open_all(struct dlm *dlm)
 {
 	const struct worker_context *context = &dlm->context;
@@ -288,7 +304,7 @@ static int open_all(struct dlm *dlm)
 
 	if (read_boot_id(boot) < 0)
 		return -1;
-	dlm->signal_fd = worker_stop_signals();
+	dlm->signal_fd = worker_signals();
 	dlm->event_fd = kernel_event_open();
 	if (dlm->signal_fd < 0 || dlm->event_fd < 0 || (context->peer && open_link(dlm, boot) < 0))
 		return -1;
@@ -321,8 +337,12 @@ static int wait_and_follow(struct dlm *dlm, struct control_actions *actions)
 		log_warn("poll");
 		return -1;
 	}
-	if (fds[0].revents)
+	const enum worker_order order =
+		fds[0].revents ? worker_order(dlm->signal_fd) : WORKER_NO_ORDER;
+	if (order == WORKER_STOP)
 		return 1;
+	if (order == WORKER_RELOAD && dlm->context.peer)
+		reload_keys(dlm);
 	if (fds[1].revents)
 		follow_kernel(dlm, actions);
 	if (dlm->context.peer) {

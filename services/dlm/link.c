@@ -48,25 +48,39 @@ static int open_listener(struct link *link)
 	return listen(link->listen_fd, 4);
 }
 
+int link_set_keys(struct link *link, const struct cluster_node *peer,
+		  const uint8_t secret_key[KEY_BYTES])
+{
+	uint8_t key[KEYS_MAX][32] = {0};
+	size_t in_use = 0;
+
+	if (peer->key_count == 0) {
+		log_warnx("node %s has no key in cluster.conf", peer->name);
+		return -1;
+	}
+	for (size_t i = 0; i < peer->key_count; i++) {
+		if (derive_key(key[i], secret_key, peer->key[i]) != 0) {
+			log_warnx("the key of node %s in cluster.conf is not usable", peer->name);
+			return -1;
+		}
+		if (sodium_memcmp(key[i], link->key[link->key_at], sizeof(key[i])) == 0)
+			in_use = i;
+	}
+	memcpy(link->key, key, sizeof(key));
+	sodium_memzero(key, sizeof(key));
+	link->key_count = peer->key_count;
+	link->key_at = in_use;
+	return 0;
+}
+
 int link_open(struct link *link, const struct cluster_node *self, const struct cluster_node *peer,
 	      const uint8_t secret_key[KEY_BYTES], const uint8_t boot[WIRE_BOOT_BYTES])
 {
 	*link = (struct link){.self = self, .peer = peer, .listen_fd = -1, .fd = -1};
 	link->listens = self->id < peer->id;
 	memcpy(link->boot, boot, WIRE_BOOT_BYTES);
-	if (sodium_init() < 0)
+	if (sodium_init() < 0 || link_set_keys(link, peer, secret_key) < 0)
 		return -1;
-	for (; link->key_count < peer->key_count; link->key_count++) {
-		if (derive_key(link->key[link->key_count], secret_key,
-			       peer->key[link->key_count]) == 0)
-			continue;
-		log_warnx("the key of node %s in cluster.conf is not usable", peer->name);
-		return -1;
-	}
-	if (link->key_count == 0) {
-		log_warnx("node %s has no key in cluster.conf", peer->name);
-		return -1;
-	}
 	if (link->listens && open_listener(link) < 0) {
 		log_warn("listen on %s, TCP port %d", self->name, WIRE_PORT);
 		return -1;

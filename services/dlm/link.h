@@ -52,6 +52,9 @@ struct link {
  * here. */
 int link_open(struct link *link, const struct cluster_node *self, const struct cluster_node *peer,
 	      const uint8_t secret_key[KEY_BYTES], const uint8_t boot[WIRE_BOOT_BYTES]);
+/* Takes the keys of a changed cluster.conf. -1 with a message: the old ones stay. */
+int link_set_keys(struct link *link, const struct cluster_node *peer,
+		  const uint8_t secret_key[KEY_BYTES]);
 /* Fills fds and returns how many; *timeout_ms: -1 if there is nothing to wait for but these. */
 size_t link_poll(const struct link *link, struct pollfd fds[LINK_POLL_FDS], uint64_t now_ms,
 		 int *timeout_ms);
