@@ -12,8 +12,10 @@
 #include "services/https/feature.h"
 #include "services/import/feature.h"
 #include "services/lighttpd/feature.h"
+#include "services/machine/feature.h"
 #include "services/mail/feature.h"
 #include "services/names/feature.h"
+#include "services/network/feature.h"
 #include "services/nfsd/feature.h"
 #include "services/node/feature.h"
 #include "services/ocfs2/feature.h"
@@ -28,13 +30,33 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,	      &names_feature,	 &clock_feature,
-	&agent_feature,	      &check_feature,	 &address_feature,
-	&drbd_feature,	      &dlm_feature,	 &ocfs2_feature,
-	&nfsd_feature,	      &changes_feature,	 &share_feature,
-	&share_files_feature, &quota_feature,	 &settings_feature,
-	&database_feature,    &mail_feature,	 &php_cgi_feature,
-	&lighttpd_feature,    &backends_feature, &certificates_feature,
-	&https_feature,	      &ssh_feature,	 &operator_feature,
-	&import_feature,      &vm_feature,	 NULL,
+	&node_feature,
+	&names_feature,
+	&clock_feature,
+	&agent_feature,
+	&check_feature,
+	&address_feature,
+	&drbd_feature,
+	&dlm_feature,
+	&ocfs2_feature,
+	&nfsd_feature,
+	&changes_feature,
+	&share_feature,
+	&share_files_feature,
+	&quota_feature,
+	&settings_feature,
+	&database_feature,
+	&mail_feature,
+	&php_cgi_feature,
+	&lighttpd_feature,
+	&backends_feature,
+	&certificates_feature,
+	&https_feature,
+	&ssh_feature,
+	&operator_feature,
+	&machine_feature,
+	&network_feature,
+	&import_feature,
+	&vm_feature,
+	NULL,
 };

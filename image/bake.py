@@ -8,6 +8,7 @@ import copy
 import fcntl
 import hashlib
 import os
+import re
 import shutil
 import signal
 import stat
@@ -15,7 +16,7 @@ import subprocess
 import sys
 import time
 
-from baking import BakeError, elf, ocfs2, packed, php, sbom
+from baking import BakeError, disk, elf, ocfs2, packed, php, sbom
 from baking.archive import RELEASE
 from baking.command import run
 from baking.cpio import Tree, archive
@@ -29,7 +30,7 @@ TOP = os.path.dirname(HERE)
 
 # Only what a role may load: most of the kernel package is drivers for machines that are not ours.
 KERNEL_PARTS = ["--exclude=*/drivers/gpu", "--exclude=*/drivers/media", "--exclude=*/drivers/infiniband",
-                "--exclude=*/drivers/net/ethernet", "--exclude=*/drivers/net/wireless", "--exclude=*/drivers/scsi/*/*",
+                "--exclude=*/drivers/net/wireless", "--exclude=*/drivers/scsi/*/*",
                 "--exclude=*/drivers/usb", "--exclude=*/drivers/staging", "--exclude=*/drivers/iio",
                 "--exclude=*/drivers/input/*/*", "--exclude=*/drivers/hwmon", "--exclude=*/kernel/sound"]  # fmt: skip
 
@@ -96,6 +97,10 @@ def parse_arguments(argv):
                         help="one more PHP extension, as in Debian's package php-NAME: imagick, redis, ldap …")  # fmt: skip
     parser.add_argument("--with", action="extend", nargs="+", default=[], metavar="NAME", dest="parts",
                         help="what only some images of the role have: mariadb, the sites' database server, on data nodes")  # fmt: skip
+    parser.add_argument("--disk", action="store_true",
+                        help="also write DIR/disk.raw and DIR/disk.qcow2, and what `cluster create` and `cluster upgrade` need")  # fmt: skip
+    parser.add_argument("--seed", metavar="FILE", help="with --disk: the operator's keys and the cards of a node that has not joined")
+    parser.add_argument("--append", default="", metavar="WORDS", help="more parameters for the kernel's command line")
     parser.add_argument("--compress", choices=COMPRESSORS, default="zstd", help="the initrd's form (default: %(default)s)")
     parser.add_argument("--binary", metavar="FILE", help="the supervisor (default: build/supervisor)")
     parser.add_argument("--stock-ocfs2", action="store_true",
@@ -219,6 +224,11 @@ def bake(options):
     options.parts = sorted(set(options.parts))
     for part in set(options.parts) - set(known_parts(role)):
         raise BakeError(f"--with {part}: expected one of {', '.join(known_parts(role)) or 'none'} for the role {role}")
+    if odd := re.search(r"[^A-Za-z0-9 _.,:=/+@-]", f"{options.append} {options.profile}"):  # they become a line of a GRUB script
+        raise BakeError(f"--append, --profile: found {odd[0]!r}, expected letters, digits, spaces and _.,:=/+@-")
+    if options.seed and not options.disk:
+        raise BakeError("--seed needs --disk")
+    seed = disk.read_seed(options.seed) if options.seed else None
     additions = [text.rpartition(":") for text in options.add]
     for source, _, destination in additions:
         if not source or not destination.startswith("/"):
@@ -232,9 +242,9 @@ def bake(options):
     with open(os.path.join(cache, "image.lock"), "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         step(f"{role}: packages")
-        files = ["common", role, *(f"{role}+{part}" for part in options.parts)]
+        files = ["common", *["common+disk"] * options.disk, role, *(f"{role}+{part}" for part in options.parts)]
         wanted = [package for file in files for package in packages.get("image-" + file, [])]
-        image = Image(Debs(cache, "+".join([role, *options.parts]), wanted, update=options.update, say=step))
+        image = Image(Debs(cache, "+".join([role, *options.parts, *["disk"] * options.disk]), wanted, update=options.update, say=step))
         names = [name for file in files for name in image.role(file)]
         if image.has_php:
             php.add_all(image, options.php)
@@ -242,9 +252,12 @@ def bake(options):
             raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel
         _, kernel_record, modules, vmlinuz = choose(cache, packages, options)
+        disk_tools = Tools(cache, image.debs.other("disk-tools", packages["image-disk-tools"])) if options.disk else None
 
     step(f"{role}: files and kernel modules")
     put_modules(image.tree, modules, names)
+    if options.disk:
+        image.tree.file("/image/drivers", disk.drivers(modules, names))
     image.used.add(sbom.package(kernel_record, RELEASE))
     image.tree.file(f"/image/{sbom.NAME}", sbom.text(options.profile, image.used))
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
@@ -256,11 +269,15 @@ def bake(options):
     os.makedirs(options.out, exist_ok=True)
     shutil.copyfile(vmlinuz, os.path.join(options.out, "vmlinuz"))
     write(os.path.join(options.out, "initrd"), initrd)
-    words = [*COMMAND_LINE, *(LARGE_IMAGE if image.parts else []), "--", f"--profile={options.profile}"]
+    words = [*COMMAND_LINE, *(LARGE_IMAGE if image.parts else []), *options.append.split(), "--", f"--profile={options.profile}"]
     write(os.path.join(options.out, "cmdline"), " ".join(words).encode() + b"\n")
     write(os.path.join(options.out, sbom.NAME), image.tree.read(f"/image/{sbom.NAME}"))
     sizes = {name: os.path.getsize(os.path.join(options.out, name)) for name in ("vmlinuz", "initrd")}
     write(os.path.join(options.out, "manifest"), manifest(image, options, sizes, memory_mib))
+    disk.remove(options.out)
+    if disk_tools:
+        step(f"{role}: disk")
+        disk.write(options.out, disk_tools, disk.Content(options.profile, options.parts, memory_mib, seed))
     total = sum(sizes.values())
     step(f"{role}: {options.out}, kernel {modules.version} {sizes['vmlinuz'] / 1e6:.1f} MB + initrd {sizes['initrd'] / 1e6:.1f} MB "
          f"= {total / 1e6:.1f} MB" + (f", for machines of {memory_mib} MiB or more" if memory_mib else "")

@@ -8,4 +8,4 @@ boot-modules = virtio_scsi ahci nvme sd_mod
 watchdog = 30s
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
-services = log names network clock gossip settings agent %{operator} share@%{shares} backends visitors lighttpd spool ssh-forward@%{ssh} web@%{leases.web} memory
+services = log names network clock gossip settings agent %{operator} share@%{shares} backends visitors lighttpd spool ssh-forward@%{ssh} web@%{leases.web} health@%{health-port} memory

@@ -317,6 +317,7 @@ prepare_vms() {
 # tests/vm/conftest.py assigns the tests to the parts. Six VMs need all processors: no second worker.
 run_vm_part() { # PART WORKERS
 	prepare_vms
+	[ "$1" = story ] || need_packages cloud
 	run_pytest "$1" vm "$2" "$1"
 }
 

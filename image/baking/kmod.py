@@ -76,6 +76,10 @@ class Modules:
             self.info[name] = modinfo(self.read(name), name)
         return self.info[name]
 
+    def aliases(self, name: str) -> list[str]:
+        """Patterns of the devices that a module drives."""
+        return list(self._info(name).get("alias", []))
+
     def depends(self, name):
         """Direct dependencies of a module, hard ones and those it merely asks for first."""
         info = self._info(name)

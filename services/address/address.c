@@ -1,6 +1,6 @@
 /*
  * A service address, IPv4 and, if it has one, IPv6, on the interface that holds this node's own
- * address.
+ * address. With a tunnel, a public address is on the first card.
  *
  *   supervisor worker address hold NAME
  *     asks who has it, takes it, tells the neighbours, again and again while it is held,
@@ -28,6 +28,7 @@
 
 #include "services/address/feature.h"
 #include "services/address/finish.h"
+#include "services/network/feature.h"
 #include "services/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -41,17 +42,12 @@
 #define PREFIX_LENGTH 32
 #define DEFEND_MS     1000 /* at most that often because of what others do (RFC 5227, 2.4) */
 
-static int find_link(struct netlink *netlink, const struct cluster_node *self,
-		     struct netlink_link *link)
+static int find_link(struct netlink *netlink, const struct worker_context *context,
+		     const struct cluster_address *wanted, struct netlink_link *link)
 {
-	struct netlink_address own;
-
-	if (netlink_address_find(netlink, self->address.address, &own) < 0) {
-		log_warn("find the interface that holds %s", inet_ntoa(self->address.address));
-		return -1;
-	}
-	if (netlink_link_get(netlink, own.index, link) < 0) {
-		log_warn("read interface %d", own.index);
+	if (network_find_link(netlink, context->cluster, context->self, wanted, link) < 0) {
+		log_warn("find the interface that holds %s",
+			 inet_ntoa(context->self->address.address));
 		return -1;
 	}
 	if (!link->has_mac) {
@@ -335,7 +331,7 @@ static int hold(const struct worker_context *context, const struct cluster_addre
 	}
 	const bool vacated = worker_await_start() == WORKER_START_VACATED;
 
-	if (find_link(&netlink, self, &keeper.link) < 0)
+	if (find_link(&netlink, context, wanted, &keeper.link) < 0)
 		return 1;
 	keeper.arp = arp_open(keeper.link.index);
 	if (keeper.arp < 0) {

@@ -29,6 +29,7 @@
 
 #include "services/address/feature.h"
 #include "services/address/visitor.h"
+#include "services/network/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/kernel/netlink.h"
@@ -610,8 +611,13 @@ static int open_others(const struct worker_context *context)
 
 static int open_all(struct desk *desk, const struct worker_context *context)
 {
-	struct netlink_address own;
+	const struct cluster *cluster = context->cluster;
+	const struct cluster_address *public = NULL;
+	struct netlink_link own;
 
+	for (size_t i = 0; i < cluster->address_count; i++)
+		if (network_is_public(cluster, &cluster->address[i]))
+	public = &cluster->address[i];
 	if (netlink_open(&desk->changes, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR) < 0 ||
 	    netlink_open(&desk->route, 0) < 0) {
 		log_warn("netlink socket");
@@ -622,7 +628,7 @@ static int open_all(struct desk *desk, const struct worker_context *context)
 		log_warn("look for connections");
 		return -1;
 	}
-	if (netlink_address_find(&desk->route, context->self->address.address, &own) < 0) {
+	if (network_find_link(&desk->route, cluster, context->self, public, &own) < 0) {
 		log_warn("find the interface that holds %s",
 			 inet_ntoa(context->self->address.address));
 		return -1;

@@ -14,27 +14,20 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/nfsd/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/kernel_file.h"
+#include "src/kernel/namespace.h"
 #include "src/kernel/netlink.h"
 #include "src/worker/worker.h"
 
-#define PATH_BYTES (sizeof(NETNS_DIRECTORY) + NAME_BYTES)
-
-void netns_mac(struct in_addr address, uint8_t mac[6])
-{
-	mac[0] = 0x02;
-	mac[1] = 0x56;
-	memcpy(mac + 2, &address, 4);
-}
+#define PATH_BYTES (sizeof(NAMESPACE_DIRECTORY) + NAME_BYTES)
 
 static void path_of(const char *name, char path[PATH_BYTES])
 {
-	snprintf(path, PATH_BYTES, "%s/%s", NETNS_DIRECTORY, name);
+	snprintf(path, PATH_BYTES, "%s/%s", NAMESPACE_DIRECTORY, name);
 }
 
 int netns_enter(const char *name)
@@ -92,45 +85,6 @@ bool netns_is_shown(void)
 	return (link.flags & IFF_UP) != 0;
 }
 
-/* A new namespace, which this process then is in, held by a bind mount on `path`. */
-static int create(const char *path)
-{
-	if (mkdir(NETNS_DIRECTORY, 0755) < 0 && errno != EEXIST) {
-		log_warn("make directory %s", NETNS_DIRECTORY);
-		return -1;
-	}
-	int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0444);
-	if (fd < 0) {
-		log_warn("create %s", path);
-		return -1;
-	}
-	close(fd);
-	if (unshare(CLONE_NEWNET) < 0) {
-		log_warn("make a network namespace");
-		return -1;
-	}
-	if (mount("/proc/self/ns/net", path, NULL, MS_BIND, NULL) < 0) {
-		log_warn("bind the network namespace to %s", path);
-		return -1;
-	}
-	return 0;
-}
-
-/* Enters the namespace that an earlier start left, or a new one. */
-static int enter_or_create(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-	if (fd >= 0) {
-		int result = setns(fd, CLONE_NEWNET);
-		close(fd);
-		if (result == 0)
-			return 0;
-		/* A plain file: the bind mount was not reached. */
-	}
-	return create(path);
-}
-
 /* Deleted at once and by name: a namespace that merely loses its last user goes later, and until
  * then its MAC is in use. */
 static int delete_link(void)
@@ -167,7 +121,7 @@ static int create_link(struct netlink *outside, int parent, const struct ipv4_pr
 		log_warn("open /proc/self/ns/net");
 		return -1;
 	}
-	netns_mac(address->address, mac);
+	namespace_mac(address->address, mac);
 	int made = netlink_macvlan_create(outside, NETNS_LINK, parent, mac, self);
 	if (made < 0)
 		log_warn("create macvlan interface %s", NETNS_LINK);
@@ -209,7 +163,7 @@ static int up(const struct worker_context *context, const struct cluster_address
 	path_of(wanted->name, path);
 	if (netlink_address_find(&outside, context->self->address.address, &own) < 0)
 		log_warn("find the interface of this node's address");
-	else if (enter_or_create(path) == 0 && delete_link() == 0) {
+	else if (namespace_enter_or_create(path) == 0 && delete_link() == 0) {
 		/* No IPv6: its unasked packets would show the MAC to switches before its time. */
 		kernel_file_write("/proc/sys/net/ipv6/conf/all/disable_ipv6", "1");
 		kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");

@@ -12,14 +12,8 @@
 
 #include "src/kernel/netlink.h"
 
-#define NETNS_DIRECTORY "/run/netns"
-#define NETNS_LINK	"svc0"
+#define NETNS_LINK "svc0"
 
-/*
- * The MAC of a service address: 02:56 and its four bytes. The same on every node, so that the
- * address keeps its MAC when it moves; 02: locally administered, not a group.
- */
-void netns_mac(struct in_addr address, uint8_t mac[6]);
 /* The calling process enters the namespace NAME. 0, or -1 with a message printed. */
 int netns_enter(const char *name);
 /* The link of the namespace that the caller is in, and a socket to change it by, which the caller

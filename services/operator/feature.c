@@ -1,8 +1,10 @@
 #include "services/operator/feature.h"
 
 #include <arpa/inet.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "services/network/feature.h"
 #include "services/ssh/feature.h"
 #include "services/ssh/ssh_key.h"
 #include "src/cli/commands.h"
@@ -18,6 +20,19 @@ const struct operator_key *operator_find(const struct cluster *cluster, const ch
 	while (key && strcmp(key->fingerprint, fingerprint) != 0)
 		key = key->next;
 	return key;
+}
+
+const char *operator_lockout(const struct cluster *cluster)
+{
+	const char *fingerprint = getenv(OPERATOR_FINGERPRINT), *address = getenv(OPERATOR_ADDRESS);
+	const struct operator_key *key = fingerprint ? operator_find(cluster, fingerprint) : NULL;
+
+	if (fingerprint && (!key || key->role != OPERATOR_ADMIN))
+		return "your own key would lose the role admin. Apply this with another admin's "
+		       "key";
+	if (address && !network_admits_operator(cluster, (struct in_addr){inet_addr(address)}))
+		return "operator-from lacks your own address, which `log operator` shows";
+	return NULL;
 }
 
 static const char *after_word(const char *text)
@@ -86,6 +101,8 @@ static const char *port_user(const struct cluster *cluster, uint16_t port)
 			return cluster->share[i].name;
 	if (port == cluster->gossip_port)
 		return "gossip-port";
+	if (port == network_settings(cluster)->health_port)
+		return "health-port";
 	return port == ssh_settings(cluster)->port ? "ssh-port" : NULL;
 }
 
@@ -122,6 +139,11 @@ static const char *allowed_sources(struct arena *arena, const struct cluster *cl
 		if (strcmp(cluster->node[i].role, "host") != 0)
 			pattern = arena_printf(arena, "%s,!%s", pattern,
 					       inet_ntoa(cluster->node[i].address.address));
+	for (size_t i = 0;
+	     pattern && network_settings(cluster)->wireguard && i < cluster->node_count; i++)
+		pattern =
+			arena_printf(arena, "%s,!%s", pattern,
+				     inet_ntoa(network_node(cluster, &cluster->node[i])->endpoint));
 	return pattern;
 }
 
@@ -140,7 +162,27 @@ static bool read_keys(struct expansion *e)
 	return true;
 }
 
+/* On the cards, an operator also reaches a node whose tunnel is broken. */
+static bool has_cards(const struct expansion *e)
+{
+	return network_node(e->cluster, e->self)->card_count > 0;
+}
+
+static bool read_network(struct expansion *e)
+{
+	return variable_add(e, has_cards(e) ? "cards" : "network");
+}
+
+static bool read_address(struct expansion *e)
+{
+	return variable_add(e, has_cards(e) ? "0.0.0.0"
+					    : arena_printf(e->arena, "%s",
+							   inet_ntoa(e->self->address.address)));
+}
+
 static const struct variable variables[] = {
+	{"operator-network", OF_NODE, FORM_VALUE, .read = read_network},
+	{"operator-address", OF_NODE, FORM_VALUE, .read = read_address},
 	{"operator", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"operator-port", OF_CLUSTER, FORM_LIST, .read = read_port},
 	{"operator-keys", OF_CLUSTER, FORM_LIST, .read = read_keys},
@@ -149,6 +191,11 @@ static const struct variable variables[] = {
 
 static const struct verb verbs[] = {
 	{"host-key", cmd_host_key, "", "print this node's public SSH host key"},
+	{"cluster", cmd_client, "create FILE --images=DIR [--yes]",
+	 "install a cluster on rented machines"},
+	{"cluster", cmd_client,
+	 "upgrade --images=DIR|--back [--timeout=SECONDS] [--pause=SECONDS] [--yes]",
+	 "boot new images, node by node"},
 	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys"},
 	{"cluster", cmd_client, "list", "list the clusters that -H knows"},
 	{"support", cmd_client, "[FILE]", "archive the logs and state of all nodes"},

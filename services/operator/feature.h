@@ -13,8 +13,9 @@
 
 extern const struct feature operator_feature;
 
-/* In the environment of a command: the fingerprint of the key that has sent it. */
+/* In the environment of a command: the key that has sent it, and from where. */
 #define OPERATOR_FINGERPRINT "SUPERVISOR_OPERATOR"
+#define OPERATOR_ADDRESS     "SUPERVISOR_OPERATOR_ADDRESS"
 
 struct operator_key {
 	const struct operator_key *next;
@@ -36,6 +37,14 @@ static inline struct operator_settings *operator_settings(const struct cluster *
 
 /* NULL: the cluster has no such key. */
 const struct operator_key *operator_find(const struct cluster *cluster, const char *fingerprint);
+/* Why the operator who sent this command by SSH could not send it again with that cluster file.
+ * NULL: there is no such reason. */
+const char *operator_lockout(const struct cluster *cluster);
+
+#define HOST_KEY_TEXT_BYTES 96
+
+/* "ssh-ed25519 BASE64" of the node with that secret key. Returns `text`. */
+const char *operator_host_key(const uint8_t secret_key[KEY_BYTES], char text[HOST_KEY_TEXT_BYTES]);
 
 int cmd_host_key(int argc, char **argv);
 int operator_host_key_worker(int argc, char **argv);

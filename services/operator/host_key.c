@@ -24,7 +24,6 @@
 #define TEXT_BYTES     512
 
 struct host_key {
-	char node[NAME_BYTES];
 	uint8_t public[crypto_sign_PUBLICKEYBYTES], secret[crypto_sign_SECRETKEYBYTES];
 };
 
@@ -34,18 +33,14 @@ struct blob {
 	size_t used;
 };
 
-static void derive(struct host_key *key)
+static void derive(struct host_key *key, const uint8_t secret_key[KEY_BYTES])
 {
 	uint8_t seed[crypto_sign_SEEDBYTES];
-	struct node_identity identity;
 
 	if (sodium_init() < 0)
 		fatalx("libsodium does not start");
-	worker_load_identity(&identity);
-	memcpy(key->node, identity.name, sizeof(key->node));
-	crypto_kdf_derive_from_key(seed, sizeof(seed), 1, "ssh-host", identity.secret_key);
+	crypto_kdf_derive_from_key(seed, sizeof(seed), 1, "ssh-host", secret_key);
 	crypto_sign_seed_keypair(key->public, key->secret, seed);
-	explicit_bzero(&identity, sizeof(identity));
 }
 
 static void put(struct blob *blob, const void *data, size_t bytes)
@@ -100,18 +95,29 @@ static const char *base64(const struct blob *blob, char text[TEXT_BYTES])
 				 sodium_base64_VARIANT_ORIGINAL);
 }
 
-int cmd_host_key(int argc, char **argv)
+const char *operator_host_key(const uint8_t secret_key[KEY_BYTES], char text[HOST_KEY_TEXT_BYTES])
 {
-	char text[TEXT_BYTES], line[2 * TEXT_BYTES];
-	struct client_options options;
+	char encoded[TEXT_BYTES];
 	struct host_key key;
 	struct blob blob = {0};
 
+	derive(&key, secret_key);
+	put_public(&blob, &key);
+	snprintf(text, HOST_KEY_TEXT_BYTES, TYPE " %s", base64(&blob, encoded));
+	return text;
+}
+
+int cmd_host_key(int argc, char **argv)
+{
+	char text[HOST_KEY_TEXT_BYTES], line[TEXT_BYTES];
+	struct client_options options;
+	struct node_identity identity;
+
 	if (client_options(argc, argv, 0, 0, &options) < 0)
 		return EXIT_USAGE;
-	derive(&key);
-	put_public(&blob, &key);
-	snprintf(line, sizeof(line), "%s " TYPE " %s", key.node, base64(&blob, text));
+	worker_load_identity(&identity);
+	snprintf(line, sizeof(line), "%s %s", identity.name,
+		 operator_host_key(identity.secret_key, text));
 	answer_line(line);
 	return EXIT_FINE;
 }
@@ -119,6 +125,7 @@ int cmd_host_key(int argc, char **argv)
 int operator_host_key_worker(int argc, char **argv)
 {
 	char text[TEXT_BYTES], pem[2 * TEXT_BYTES];
+	struct node_identity identity;
 	struct host_key key;
 	struct blob blob = {0};
 
@@ -126,7 +133,8 @@ int operator_host_key_worker(int argc, char **argv)
 		log_warnx("expected FILE");
 		return 2;
 	}
-	derive(&key);
+	worker_load_identity(&identity);
+	derive(&key, identity.secret_key);
 	put_private(&blob, &key);
 	snprintf(pem, sizeof(pem), PEM_LINE("BEGIN") "%s\n" PEM_LINE("END"), base64(&blob, text));
 	if (replace_file(AT_FDCWD, argv[1], pem, strlen(pem),

@@ -21,8 +21,8 @@ static const struct rule {
 	{OPERATOR_READ, "status why help audit", ANY, ""},
 	{OPERATOR_READ, "log", ANY, "--follow -f --lines -n"},
 	{OPERATOR_READ, "members", "", "--stats --watch"},
-	{OPERATOR_READ, "lease fence timers quota database certificate config host-key version", "",
-	 ""},
+	{OPERATOR_READ,
+	 "lease fence timers quota database certificate config host-key version machine", "", ""},
 	{OPERATOR_READ, "site", "list", ""},
 	{OPERATOR_OPERATE, "start stop restart reload kill drain undrain", ANY,
 	 "--force --no-wait"},
@@ -81,7 +81,8 @@ static bool matches(const struct rule *rule, char *const word[])
 enum operator_role operator_role_needed(char *const word[])
 {
 	/* These would start a supervisor, a worker or another program: src/main.c. */
-	if (word[0][0] == '-' || is_listed("worker demo image updates cluster support", word[0]))
+	if (word[0][0] == '-' ||
+	    is_listed("worker demo image updates cluster node support", word[0]))
 		return OPERATOR_NOBODY;
 	for (char *const *at = word; *at; at++)
 		if (is_listed("--exec --cluster", *at))

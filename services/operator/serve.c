@@ -10,7 +10,6 @@
  * types. Clients of the neighbouring releases depend on this format.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -95,16 +94,11 @@ static void log_command(const struct request *request, const struct operator_key
 static int receive_input(int stream, size_t bytes)
 {
 	char *data = malloc(bytes + 1);
-	int ends[2] = {-1, -1};
-	const bool whole = data && small_file_fill(stream, data, bytes) == (ssize_t)bytes &&
-			   pipe2(ends, O_CLOEXEC) == 0 &&
-			   fcntl(ends[1], F_SETPIPE_SZ, (int)bytes) >= 0 &&
-			   write(ends[1], data, bytes) == (ssize_t)bytes;
+	const bool whole = data && small_file_fill(stream, data, bytes) == (ssize_t)bytes;
+	const int input = whole ? subprocess_input(data, bytes) : -1;
 
 	free(data);
-	if (ends[1] >= 0)
-		close(ends[1]);
-	return whole ? ends[0] : -1;
+	return input;
 }
 
 static int prepare_child(const void *context)
@@ -118,6 +112,8 @@ static int prepare_child(const void *context)
 			return -1;
 	}
 	unsetenv("NOTIFY_SOCKET");
+	if (setenv(OPERATOR_ADDRESS, request->session.address, 1) < 0)
+		return -1;
 	return setenv(OPERATOR_FINGERPRINT, request->session.forced, 1);
 }
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/network/feature.h"
 #include "services/operator/feature.h"
 #include "services/settings/bundle.h"
 #include "services/settings/feature.h"
@@ -233,21 +234,23 @@ static bool read_new(const struct client_options *options, struct channel *chann
 
 /* ---- */
 
-/* Whether the operator who sent this command by SSH could not send it again afterwards. */
-static bool locks_out(struct difference_text file)
+/* Why the change could not be undone afterwards. NULL: it could. */
+static const char *lockout(struct difference_text old, struct difference_text new)
 {
 	static struct config_report ignored; /* the nodes report errors */
-	const char *fingerprint = getenv(OPERATOR_FINGERPRINT);
 	struct arena arena = {0};
+	const struct cluster *a =
+		old.text ? cluster_parse(&arena, "", old.text, old.size, &ignored) : NULL;
+	const struct cluster *b =
+		new.text ? cluster_parse(&arena, "", new.text, new.size, &ignored) : NULL;
+	const char *why = b ? operator_lockout(b) : NULL;
 
-	if (!fingerprint || !file.text)
-		return false;
-	const struct cluster *cluster =
-		cluster_parse(&arena, "cluster.conf", file.text, file.size, &ignored);
-	const struct operator_key *key = cluster ? operator_find(cluster, fingerprint) : NULL;
-	const bool locked = cluster && (!key || key->role != OPERATOR_ADMIN);
+	if (a && b &&
+	    (network_settings(a)->wireguard != network_settings(b)->wireguard ||
+	     network_settings(a)->port != network_settings(b)->port))
+		why = "`network` and `tunnel-port` cannot change while the cluster runs";
 	arena_free(&arena);
-	return locked;
+	return why;
 }
 
 static int follow(const struct client_options *options, struct channel *channel)
@@ -291,9 +294,10 @@ static int propose(const struct client_options *options, struct channel *channel
 		return EXIT_FINE;
 	}
 	fflush(stdout);
-	if (locks_out(find(new, "cluster.conf"))) {
-		log_warnx("not applied: your own key would lose the role admin. Apply this with "
-			  "another admin's key");
+	const char *why =
+		lockout(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));
+	if (why) {
+		log_warnx("not applied: %s", why);
 		return EXIT_NO;
 	}
 	removed_sites_warn(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#include "services/network/feature.h"
 #include "services/operator/feature.h"
 #include "services/settings/current.h"
 #include "services/settings/feature.h"
@@ -16,6 +17,7 @@ static void print_json(const struct cluster *cluster, const char *text)
 	json_open(&first, NULL, '{');
 	json_string(&first, "cluster", cluster->name);
 	json_number(&first, "operator_port", settings->keys ? settings->port : 0);
+	json_number(&first, "health_port", network_settings(cluster)->health_port);
 	json_open(&first, "nodes", '[');
 	for (size_t i = 0; i < cluster->node_count; i++) {
 		const struct cluster_node *node = &cluster->node[i];
@@ -23,6 +25,10 @@ static void print_json(const struct cluster *cluster, const char *text)
 		json_string(&first, "name", node->name);
 		json_string(&first, "role", node->role);
 		json_string(&first, "address", inet_ntoa(node->address.address));
+		const struct in_addr endpoint = network_node(cluster, node)->endpoint;
+		if (endpoint.s_addr)
+			json_string(&first, "endpoint", inet_ntoa(endpoint));
+		json_bool(&first, "votes", node->voter);
 		json_bool(&first, "operates", node->operates);
 		json_close(&first, '}');
 	}

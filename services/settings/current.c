@@ -11,8 +11,7 @@
 
 static void log_findings(const struct config_report *report)
 {
-	for (size_t i = 0; i < report->count && i < CONFIG_FINDINGS_MAX; i++)
-		log_warnx("%s", report->finding[i]);
+	config_report_log(report);
 }
 
 const char *current_path(struct arena *arena, const char *run_dir)

@@ -17,7 +17,6 @@
 #include "src/base/unpack.h"
 #include "src/cli/client.h"
 
-#define NEXT	  ".next" /* below the directory: nobody looks there for services */
 #define RELOAD_MS 60000
 
 /* What settings consist of. The last one says whose turn it is. */
@@ -88,7 +87,7 @@ static void remove_candidate(const struct candidate *candidate)
 {
 	const int fd = open(candidate->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (fd < 0 || tree_remove(fd, NEXT) < 0)
+	if (fd < 0 || tree_remove(fd, PLACE_NEXT) < 0)
 		log_warn("remove %s", candidate->path);
 	if (fd >= 0)
 		close(fd);
@@ -111,7 +110,7 @@ static bool prepare(struct candidate *candidate, const char *directory, const ch
 		    size_t bytes, char text[PLACE_TEXT_BYTES])
 {
 	*candidate = (struct candidate){.directory = directory, .text = text};
-	snprintf(candidate->path, sizeof(candidate->path), "%s/" NEXT, directory);
+	snprintf(candidate->path, sizeof(candidate->path), "%s/" PLACE_NEXT, directory);
 	text[0] = '\0';
 	remove_candidate(candidate);
 	if (mkdir(candidate->path, 0700) < 0) {
@@ -159,7 +158,7 @@ static bool load(const struct candidate *candidate, bool only_check)
 	struct outcome outcome = {.candidate = candidate, .code = -1};
 
 	if (only_check)
-		snprintf(request.name, sizeof(request.name), NEXT);
+		snprintf(request.name, sizeof(request.name), PLACE_NEXT);
 	client_ask(getenv("SUPERVISOR_RUN"), &request, RELOAD_MS, hear, &outcome);
 	if (outcome.code == -1)
 		say(candidate->text, "the supervising process does not answer");

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define PLACE_NEXT	 ".next" /* below the directory, while new settings are tried */
 #define PLACE_TEXT_BYTES 4096
 
 /* Of the directory of the configuration. 0: it has no cluster.conf. */

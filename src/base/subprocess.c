@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -124,4 +125,35 @@ int subprocess_capture_quietly(char *const argv[], char *text, size_t bytes)
 	const struct subprocess program = {.argv = argv, .prepare = be_quiet, .context = argv[0]};
 
 	return subprocess_capture(&program, text, bytes);
+}
+
+int subprocess_input(const void *data, size_t bytes)
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return -1;
+	const bool whole = fcntl(ends[1], F_SETPIPE_SZ, (int)bytes) >= 0 &&
+			   write(ends[1], data, bytes) == (ssize_t)bytes;
+	close(ends[1]);
+	if (!whole)
+		close(ends[0]);
+	return whole ? ends[0] : -1;
+}
+
+bool subprocess_feed(char *const argv[], const char *text)
+{
+	const int input = subprocess_input(text, strlen(text));
+	int code = -1;
+
+	if (input >= 0)
+		code = subprocess_wait(subprocess_start(&(struct subprocess){
+			.argv = argv, .input = input, .flags = SUBPROCESS_UNBLOCK}));
+	if (code < 0)
+		log_warn("run %s", argv[0]);
+	else if (code > 0)
+		log_warnx("%s has failed with exit code %d", argv[0], code);
+	if (input >= 0)
+		close(input);
+	return code == 0;
 }

@@ -8,6 +8,7 @@
 #ifndef SUPERVISOR_BASE_SUBPROCESS_H
 #define SUPERVISOR_BASE_SUBPROCESS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -45,5 +46,10 @@ int subprocess_run(char *const argv[]);
 int subprocess_capture(const struct subprocess *program, char *text, size_t bytes);
 /* The same with no input, and with the program's messages discarded. */
 int subprocess_capture_quietly(char *const argv[], char *text, size_t bytes);
+
+/* A pipe that holds the data, at most 1 MiB. -1 with errno. */
+int subprocess_input(const void *data, size_t bytes);
+/* Runs a program with that text as its input. False after a message, unless it exits with 0. */
+bool subprocess_feed(char *const argv[], const char *text);
 
 #endif

@@ -59,8 +59,7 @@ static void print_json(const struct timers *timers)
 
 static void print_findings(const struct config_report *report)
 {
-	for (size_t i = 0; i < report->count && i < CONFIG_FINDINGS_MAX; i++)
-		log_warnx("%s", report->finding[i]);
+	config_report_log(report);
 }
 
 int cmd_timers(int argc, char **argv)

@@ -14,7 +14,8 @@ struct client_options {
 		watch, back, cluster;
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;
-	const char *about; /* whom an answer is about, where that is not clear; else NULL */
+	const char *for_client; /* client/ reads these options itself */
+	const char *about;	/* whom an answer is about, where that is not clear; else NULL */
 	const char *argument[CLIENT_ARGUMENTS_MAX]; /* what is no option */
 	int arguments;
 };

@@ -34,14 +34,14 @@ const struct key *keys_join(struct key joined[TABLE_KEYS_MAX], const struct key 
 
 const struct key *section_keys(enum section_kind section)
 {
-	static struct key top[TABLE_KEYS_MAX], site[TABLE_KEYS_MAX];
+	static struct key top[TABLE_KEYS_MAX], node[TABLE_KEYS_MAX], site[TABLE_KEYS_MAX];
 
 	switch (section) {
 	case SECTION_TOP:
 		return keys_join(top, own_top_keys, KEYS_TOP,
 				 offsetof(struct cluster_file, settings));
 	case SECTION_NODE:
-		return own_node_keys;
+		return keys_join(node, own_node_keys, KEYS_MEMBER, 0);
 	case SECTION_ADDRESS:
 		return own_address_keys;
 	default:

@@ -143,12 +143,14 @@ const struct key own_node_keys[] = {
 	 "out",
 	 REQUIRED, .set = set_node_key},
 	{"disk", "none",
-	 "replicated disk, as `serial:NAME` or `/dev/PATH`; required on data nodes, refused on "
+	 "replicated disk, as `serial:NAME`, `partition:NAME` or `/dev/PATH`; required on data "
+	 "nodes, refused on "
 	 "others",
 	 0, KIND_DISK, .at = AT_NODE(disk)},
 	{"cache", "none",
-	 "disk for the NFS client cache of a php node, as `serial:NAME` or `/dev/PATH`", 0,
-	 KIND_DISK, .at = AT_NODE(cache)},
+	 "disk for the NFS client cache of a php node, as `serial:NAME`, `partition:NAME` or "
+	 "`/dev/PATH`",
+	 0, KIND_DISK, .at = AT_NODE(cache)},
 	{"tags", "none",
 	 "NAME=VALUE labels that `supervisor members` shows, at most 117 bytes in total",
 	 .set = set_node_tags},

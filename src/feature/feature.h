@@ -18,9 +18,10 @@ struct verb;	 /* src/cli/verbs.h */
 
 /* Where a feature can have keys. */
 enum key_scope {
-	KEYS_TOP,  /* the top of cluster.conf */
-	KEYS_SITE, /* [site NAME] */
-	KEYS_NODE, /* node.conf: secrets */
+	KEYS_TOP,    /* the top of cluster.conf */
+	KEYS_SITE,   /* [site NAME] */
+	KEYS_NODE,   /* node.conf: secrets */
+	KEYS_MEMBER, /* [node NAME]. It has no struct, so each row needs `set` */
 	KEY_SCOPES
 };
 

@@ -131,16 +131,6 @@ static int parse_options(int argc, char **argv, const struct config_source *base
 	return check_options(options);
 }
 
-static void print_findings(const struct config_report *report)
-{
-	size_t kept = report->count < CONFIG_FINDINGS_MAX ? report->count : CONFIG_FINDINGS_MAX;
-
-	for (size_t i = 0; i < kept; i++)
-		log_warnx("%s", report->finding[i]);
-	if (report->count > kept)
-		log_warnx("and %zu more", report->count - kept);
-}
-
 static void signal_ready(struct watch *watch, uint32_t events)
 {
 	struct supervisor *sv = watch->owner;
@@ -247,7 +237,7 @@ static struct config *prepare_machine(struct options *options)
 		machine_load_modules(&boot->boot_modules, NULL);
 		watchdog_open(&boot->watchdog);
 	} else {
-		print_findings(&report); /* the config disk may bring a better one */
+		config_report_log(&report); /* the config disk may bring a better one */
 	}
 	crash_doing("read the config disk", NULL);
 	machine_read_config_disk(options->source.directory);
@@ -299,7 +289,7 @@ static struct config *load(const struct supervisor *sv, const struct options *op
 
 	crash_doing("read the configuration", options->source.directory);
 	struct config *config = compiler_load(&options->source, COMPILE_AT_BOOT, &report);
-	print_findings(&report); /* of single services, if there is a configuration */
+	config_report_log(&report); /* of single services, if there is a configuration */
 	if (config)
 		return config;
 	emergency(sv, options, "configuration refused: nothing is started");

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 
 #define SERIAL_BYTES 256
 
@@ -63,9 +64,33 @@ int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_B
 	return result;
 }
 
+/* Two partitions of that name are none: either could be the wrong one. */
+static int find_partition(const char *label, char name[DISKS_NAME_BYTES])
+{
+	char path[PATH_MAX], wanted[128], facts[512];
+	DIR *dir = opendir("/sys/class/block");
+	int found = 0;
+
+	if (!dir)
+		return -1;
+	snprintf(wanted, sizeof(wanted), "\nPARTNAME=%s\n", label);
+	for (const struct dirent *entry; (entry = readdir(dir));) {
+		snprintf(path, sizeof(path), "/sys/class/block/%s/uevent", entry->d_name);
+		small_file_read(AT_FDCWD, path, facts, sizeof(facts));
+		if (strstr(facts, wanted) && strlen(entry->d_name) < DISKS_NAME_BYTES) {
+			strcpy(name, entry->d_name);
+			found++;
+		}
+	}
+	closedir(dir);
+	if (found > 1)
+		log_warnx("found %d partitions called %s, expected one", found, label);
+	return found == 1 ? 0 : -1;
+}
+
 int disks_path(const char *disk, char *path, size_t path_bytes)
 {
-	static const char prefix[] = "serial:";
+	static const char prefix[] = "serial:", partition[] = "partition:";
 	char name[DISKS_NAME_BYTES];
 	int n = -1;
 
@@ -74,8 +99,13 @@ int disks_path(const char *disk, char *path, size_t path_bytes)
 	} else if (strncmp(disk, prefix, sizeof(prefix) - 1) == 0) {
 		if (disks_find("/sys/block", disk + sizeof(prefix) - 1, name) == 0)
 			n = snprintf(path, path_bytes, "/dev/%s", name);
+	} else if (strncmp(disk, partition, sizeof(partition) - 1) == 0) {
+		if (find_partition(disk + sizeof(partition) - 1, name) == 0)
+			n = snprintf(path, path_bytes, "/dev/%s", name);
 	} else {
-		log_warnx("find disk: found \"%s\", expected /dev/PATH or serial:NAME", disk);
+		log_warnx("find disk: found \"%s\", expected /dev/PATH, serial:NAME or "
+			  "partition:NAME",
+			  disk);
 		return -1;
 	}
 	if (n < 0 || (size_t)n >= path_bytes || access(path, F_OK) != 0) {

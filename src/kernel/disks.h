@@ -11,7 +11,7 @@
 
 /* Its name, such as "vda". `directory`: /sys/block. -1: there is none. */
 int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_BYTES]);
-/* The path of the block device "/dev/PATH" or "serial:NAME". 0, or -1 with a message logged. */
+/* The path of "/dev/PATH", "serial:NAME" or "partition:NAME". 0, or -1 with a message logged. */
 int disks_path(const char *disk, char *path, size_t path_bytes);
 
 #endif

@@ -34,17 +34,23 @@ size_t image_machine_mib(const char *zoneinfo, size_t page_bytes)
 	return (size_t)((pages * page_bytes + (1u << 20) - 1) >> 20);
 }
 
+size_t image_memory_mib(void)
+{
+	static char zones[1 << 17];
+
+	small_file_read(AT_FDCWD, "/proc/zoneinfo", zones, sizeof(zones));
+	return image_machine_mib(zones, (size_t)sysconf(_SC_PAGESIZE));
+}
+
 static void judge_memory(void)
 {
-	static char zones[32768];
 	char needs[16];
 
 	small_file_read(AT_FDCWD, MEMORY, needs, sizeof(needs));
 	size_t needed = strtoul(needs, NULL, 10);
 	if (needed == 0)
 		return;
-	small_file_read(AT_FDCWD, "/proc/zoneinfo", zones, sizeof(zones));
-	size_t has = image_machine_mib(zones, (size_t)sysconf(_SC_PAGESIZE));
+	size_t has = image_memory_mib();
 	if (has > 0 && has < needed)
 		log_warnx("this image needs %zu MiB of memory, the machine has %zu", needed, has);
 }
@@ -113,7 +119,7 @@ static void mount_parts(void)
 void image_open(void)
 {
 	judge_memory();
-	if (access(USR, F_OK) < 0)
+	if (access(USR, F_OK) < 0 || access("/sys/block/loop0/loop", F_OK) == 0) /* mounted */
 		return;
 	/* Each says what went wrong. */
 	if (modules_load("loop") < 0 || modules_load("squashfs") < 0)

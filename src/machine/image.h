@@ -17,12 +17,13 @@
 #define IMAGE_PART_FILES "/image/parts"
 #define IMAGE_PARTS	 "/usr/lib/parts"
 
-/* Once, when /dev, /proc and /sys are mounted, and before any file below /usr is used. Says what is
+/* When /dev, /proc and /sys are mounted, and before any file below /usr is used. Says what is
  * wrong, first of all that the machine is too small. */
 void image_open(void);
 
 /* All memory of the machine in MiB, as its maker counts: with what the kernel took for itself. From
  * the text of /proc/zoneinfo; 0: it has none. */
 size_t image_machine_mib(const char *zoneinfo, size_t page_bytes);
+size_t image_memory_mib(void); /* of this machine */
 
 #endif

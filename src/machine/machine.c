@@ -143,7 +143,8 @@ void machine_read_config_disk(const char *directory)
 	char path[64];
 	const char *error;
 
-	if (disks_path(CONFIG_DISK, path, sizeof(path)) < 0)
+	/* A node with a disk of its own has its files already. */
+	if (getenv(MACHINE_CONFIGURED) || disks_path(CONFIG_DISK, path, sizeof(path)) < 0)
 		return;
 	char *buffer = malloc(CONFIG_DISK_BYTES);
 	if (!buffer) {

@@ -29,4 +29,7 @@ void machine_set_name(const char *name);
 void machine_raise_loopback(void);
 void machine_apply_sysctls(const struct sysctl_def *sysctl, size_t count);
 
+/* In the environment of process 1: no config disk is read. */
+#define MACHINE_CONFIGURED "SUPERVISOR_CONFIGURED"
+
 #endif

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/log.h"
+
 void config_report_add(struct config_report *report, const char *file, int line, const char *fmt,
 		       ...)
 {
@@ -29,4 +31,14 @@ void config_report_add(struct config_report *report, const char *file, int line,
 	report->count++;
 	if (kept < CONFIG_FINDINGS_MAX)
 		memcpy(report->finding[kept], text, sizeof(text));
+}
+
+void config_report_log(const struct config_report *report)
+{
+	size_t kept = report->count < CONFIG_FINDINGS_MAX ? report->count : CONFIG_FINDINGS_MAX;
+
+	for (size_t i = 0; i < kept; i++)
+		log_warnx("%s", report->finding[i]);
+	if (report->count > kept)
+		log_warnx("and %zu more", report->count - kept);
 }

@@ -22,5 +22,7 @@ struct config_report {
 /* line 0: the finding is about the file as a whole. */
 void config_report_add(struct config_report *report, const char *file, int line, const char *fmt,
 		       ...) __attribute__((format(printf, 4, 5)));
+/* Logs each finding. */
+void config_report_log(const struct config_report *report);
 
 #endif

@@ -303,10 +303,14 @@ bool value_disk(const struct place *place, const char *text)
 		/* 20 bytes: what virtio-blk holds (virtio 1.2, 5.2.6.1 VIRTIO_BLK_ID_BYTES). */
 		if (length > 0 && length <= 20 && text[7 + length] == 0)
 			return true;
+	} else if (strncmp(text, "partition:", 10) == 0) {
+		size_t length = strspn(text + 10, ALPHANUMERIC "._-");
+		if (length > 0 && length <= 36 && text[10 + length] == 0) /* a name in a GPT */
+			return true;
 	} else if (strncmp(text, "/dev/", 5) == 0 && !strpbrk(text, " \t\"")) {
 		return value_path(place, text);
 	}
-	return place_expected(place, text, "/dev/PATH or serial:NAME");
+	return place_expected(place, text, "/dev/PATH, serial:NAME or partition:NAME");
 }
 
 static size_t least_of(size_t a, size_t b, size_t c)

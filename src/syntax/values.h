@@ -37,7 +37,7 @@ bool value_prefix6(const struct place *place, const char *text,
 bool value_network(const struct place *place, const char *text);
 bool value_key(const struct place *place, const char *text,
 	       uint8_t out[KEY_BYTES]); /* base64, RFC 4648 */
-/* "/dev/PATH" or "serial:NAME". */
+/* "/dev/PATH", "serial:NAME" or "partition:NAME". */
 bool value_disk(const struct place *place, const char *text);
 /* An absolute path without "." and ".." and empty components. */
 bool value_path(const struct place *place, const char *text);

@@ -95,8 +95,7 @@ static void exit_if_wrong(const struct config_report *report)
 {
 	if (report->count == 0)
 		return;
-	for (size_t i = 0; i < report->count && i < CONFIG_FINDINGS_MAX; i++)
-		log_warnx("%s", report->finding[i]);
+	config_report_log(report);
 	exit(1);
 }
 

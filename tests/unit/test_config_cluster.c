@@ -504,7 +504,7 @@ static const struct refused refused[] = {
 	    "c:3: node: found role data without \"disk\", expected one"),
 	ROW("cluster = demo\nvoters = data1\n[node data1]\nrole = data\naddress = "
 	    "10.77.0.11/24\nkey = " KEY_1 "\ndisk = sda\n",
-	    "c:7: disk: found \"sda\", expected /dev/PATH or serial:NAME"),
+	    "c:7: disk: found \"sda\", expected /dev/PATH, serial:NAME or partition:NAME"),
 	ROW("cluster = demo\nvoters = web1\n" WEB1,
 	    "c: found 0 nodes of role data, expected 1 or 2"),
 	ROW(TOP NODES "[node data3]\nrole = data\naddress = 10.77.0.13/24\nkey = "

@@ -9,7 +9,7 @@
 
 #include <arpa/inet.h>
 
-#include "services/nfsd/netns.h"
+#include "src/kernel/namespace.h"
 #include "src/kernel/arp.h"
 
 static const uint8_t own[ARP_MAC_BYTES] = {0x52, 0x54, 0, 0x77, 0, 0x31};
@@ -96,7 +96,7 @@ static void a_service_address_has_one_mac_everywhere(void **state)
 	uint8_t mac[6];
 	(void)state;
 
-	netns_mac(ip("10.77.0.101"), mac);
+	namespace_mac(ip("10.77.0.101"), mac);
 	assert_memory_equal(mac, expected, sizeof(mac));
 	/* Locally administered, and no group address. */
 	assert_int_equal(mac[0] & 3, 2);

@@ -27,12 +27,13 @@ static void each_role_has_its_verbs(void **state)
 {
 	(void)state;
 	NEED(OPERATOR_READ, "status", "status a b --json", "log x -f -n 5", "log --lines=5 x",
-	     "members --watch", "lease", "database --json", "site list", "config");
+	     "members --watch", "lease", "database --json", "site list", "config",
+	     "machine --json");
 	NEED(OPERATOR_OPERATE, "restart x --force", "lease move web", "lease --json move web",
 	     "drain", "reboot", "reload");
 	NEED(OPERATOR_ADMIN, "apply -", "fill a", "database access a", "database dump a",
 	     "fence confirm data2", "fence-peer", "site add list", "certificate put a", "learn x",
-	     "a-verb-of-a-later-release");
+	     "machine secrets", "machine keep a", "a-verb-of-a-later-release");
 }
 
 static void lower_roles_cannot_name_a_file_or_hide_an_action(void **state)

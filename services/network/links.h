@@ -1,0 +1,18 @@
+/* The netlink requests that only cards and the tunnel need. Results as in src/kernel/netlink.h. */
+#ifndef SUPERVISOR_SERVICES_NETWORK_LINKS_H
+#define SUPERVISOR_SERVICES_NETWORK_LINKS_H
+
+#include "src/kernel/netlink.h"
+
+int link_rename(struct netlink *netlink, int index, const char *name);
+int link_set_mtu(struct netlink *netlink, int index, uint32_t mtu);
+/* The default route. The gateway need not be in a network of the interface. */
+int link_add_gateway(struct netlink *netlink, int index, struct in_addr gateway);
+
+/* These appear in the namespace `target`. Their UDP sockets stay in that of `netlink`. */
+int link_create_wireguard(struct netlink *netlink, int target);
+int link_create_vxlan(struct netlink *netlink, int target, struct in_addr own);
+/* Whether the VXLAN sends its broadcasts to that peer. */
+int link_set_flooding(struct netlink *netlink, int index, struct in_addr peer, bool on);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * What the probes say about the paths to the other nodes. Pure.
+ *
+ * Each round sends a small and a full-size packet to each peer. With a wrong MTU only the small
+ * ones arrive: gossip works, while NFS and DRBD hang.
+ */
+#ifndef SUPERVISOR_SERVICES_NETWORK_PATHS_H
+#define SUPERVISOR_SERVICES_NETWORK_PATHS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define PATH_MTU_MIN 1280
+#define PATH_MTU_MAX 9000
+#define PATH_ROUNDS  5 /* in a row, so that ordinary loss decides nothing */
+
+struct path {
+	bool small, full;	     /* acknowledged in this round */
+	bool confirmed;		     /* a full-size packet has passed */
+	unsigned silent, only_small; /* rounds */
+};
+
+enum paths_verdict {
+	PATHS_UNKNOWN,
+	PATHS_GOOD,   /* most peers that respond get full-size packets, or none responds */
+	PATHS_BROKEN, /* most do not, even at the smallest MTU */
+};
+
+/* Ends a round. It may lower *mtu, which is that of the packets on the card. */
+enum paths_verdict paths_judge(struct path *paths, size_t count, uint32_t *mtu);
+bool path_is_broken(const struct path *path);
+
+#endif

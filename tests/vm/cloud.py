@@ -1,0 +1,202 @@
+"""A provider of virtual servers, in a network namespace that has no way out.
+
+Its network is routed. Each machine has a /32 and a gateway outside it. Foreign source addresses are dropped, and so are, silently, packets
+above 1450 bytes between machines. The machines have no watchdog and no disk serials. Those with odd numbers boot by BIOS and have a static
+address; the others boot by UEFI and use DHCP.
+"""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import threading
+
+from nodes import BUILD, TOP, wait_for
+
+sys.path.append(os.path.join(TOP, "image"))
+from baking import archive  # noqa: E402
+from machine import Accelerator, runs_well  # noqa: E402
+
+CACHE = pathlib.Path(os.environ.get("CACHE") or os.path.join(TOP, ".cache"))
+GATEWAY, OPERATOR, METADATA = "172.31.1.1", "198.51.100.1", "169.254.169.254"
+NUMBERS = range(11, 20)
+BOOT_S = 1200
+CLONE_NEWNET = 0x40000000
+
+
+def run(*words, **options):
+    done = subprocess.run(list(map(str, words)), capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, f"{words}: {done.stdout[-2000:]}{done.stderr[-4000:]}"
+    return done.stdout
+
+
+def address_of(number):
+    return f"203.0.113.{number}"
+
+
+def mac_of(number):
+    return f"52:54:00:cc:00:{number}"
+
+
+def stock_debian():
+    """A folder with Debian's cloud kernel, a root filesystem with systemd and sshd, and root's key."""
+    folder = CACHE / "stock-debian"
+    root = folder / "root"
+    if (folder / "disk").exists():
+        return folder
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    (folder / "apt.conf").write_text("".join(line for line in run("apt-config", "dump", "Acquire").splitlines(True) if "::http" in line))
+    run("mmdebstrap", "--variant=essential", f"--aptopt={folder / 'apt.conf'}", f"--keyring={archive.KEYRING}",
+        "--include=linux-image-cloud-amd64,systemd-sysv,udev,openssh-server,iproute2", "bookworm", root, archive.host_mirrors()[0])
+    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", folder / "key")
+    run("install", "-D", folder / "key.pub", root / "root/.ssh/authorized_keys")
+    (root / "etc/resolv.conf").write_text("")
+    for number in NUMBERS:
+        static = f"Address={address_of(number)}/32\n[Route]\nGateway={GATEWAY}\nGatewayOnLink=yes"
+        (root / f"etc/systemd/network/{number}.network").write_text(
+            f"[Match]\nMACAddress={mac_of(number)}\n[Network]\n{static if number % 2 else 'DHCP=ipv4'}\n")
+    run("chroot", root, "systemctl", "enable", "systemd-networkd")
+    for name in ("vmlinuz", "initrd.img"):
+        shutil.copy(root / name, folder)
+    run("/usr/sbin/mke2fs", "-q", "-t", "ext4", "-d", root, folder / "disk.new", "1G")
+    shutil.rmtree(root)
+    (folder / "disk.new").rename(folder / "disk")
+    return folder
+
+
+class Server:
+    def __init__(self, cloud, number, disk, memory_mib=1024, second_disk=False, serial=True, more=()):
+        self.cloud, self.number, self.memory_mib, self.serial, self.more = cloud, number, memory_mib, serial, list(more)
+        self.address = address_of(number)
+        self.disks = [cloud.folder / f"{number}{letter}.raw" for letter in "ab"[:1 + second_disk]]
+        self.console = cloud.folder / f"{number}.console"
+        self.process = self.thread = None
+        self.off, self.lock = threading.Event(), threading.Lock()
+        run("cp", "--sparse=always", disk, self.disks[0])
+        for path, mib in zip(self.disks, (3200, 1137)):  # the same room for data on either
+            run("truncate", "-s", f"{mib}M", path)
+
+    def is_stock(self):
+        with open(self.disks[0], "rb") as disk:
+            return disk.read(520)[512:] != b"EFI PART"
+
+    def command(self):
+        accelerator = self.cloud.accelerator
+        words = ["qemu-system-x86_64", "-nodefaults", "-display", "none", *accelerator.words(), "-m", self.memory_mib, *self.more,
+                 "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
+                 "-device", f"virtio-net-pci,netdev=net,mac={mac_of(self.number)},romfile="]
+        words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
+        words += [] if self.number % 2 else ["-bios", "/usr/share/ovmf/OVMF.fd"]
+        for index, disk in enumerate(self.disks):
+            words += ["-drive", f"if=none,id=disk{index},file={disk},format=raw,cache=unsafe,discard=unmap",
+                      "-device", f"virtio-blk-pci,drive=disk{index},bootindex={index + 1}"]
+        if self.is_stock():  # it has no boot loader, so QEMU has to end at a reboot
+            words += ["-no-reboot", "-kernel", stock_debian() / "vmlinuz", "-initrd", stock_debian() / "initrd.img",
+                      "-append", accelerator.cmdline("root=/dev/vda rw quiet no_timer_check cryptomgr.notests") + " console=ttyS0" * self.serial]
+        return list(map(str, words))
+
+    def keep_running(self):
+        while True:
+            with self.lock:
+                if self.off.is_set():
+                    return
+                self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL)
+            if self.process.wait() != 0 or "-no-reboot" not in self.process.args:
+                return
+
+    def start(self):
+        self.off.clear()
+        self.thread = threading.Thread(target=self.keep_running)
+        self.thread.start()
+        return self
+
+    def cut_power(self):
+        with self.lock:
+            self.off.set()
+            if self.process:
+                self.process.kill()
+        self.thread.join()
+
+    def said(self):
+        return self.console.read_text(errors="replace") if self.console.exists() else ""
+
+    def host_key(self, port):
+        """Waits for an SSH server."""
+        words = ["ssh-keyscan", "-T", "20", "-t", "ed25519", "-p", str(port), self.address]
+        found = wait_for(f"sshd at {self.address}", lambda: self.off.wait(1) or subprocess.run(words, capture_output=True, text=True).stdout, BOOT_S)
+        return found.strip().partition(" ")[2]
+
+
+class Cloud:
+    """The operator has the installed package. Bake images before open(), after which this thread and its children are in the namespace."""
+
+    def __init__(self, folder):
+        self.folder, self.servers = folder, []
+        self.accelerator = Accelerator("kvm" if runs_well(str(folder), "-accel", "kvm", "-cpu", "host") else "tcg")
+        self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": ""}
+        run(os.path.join(TOP, "image/package.sh"), folder, env=self.environment)
+        run("dpkg-deb", "--extract", *folder.glob("*.deb"), folder / "package")
+        self.environment["BUILD"] = str(folder / "build")
+        self.program = folder / "package/usr/bin/supervisor"
+
+    def supervisor(self, *words, code=0, **options):
+        options = options or {"stdin": subprocess.DEVNULL}
+        done = subprocess.run([self.program, *map(str, words)], cwd=self.folder, env=self.environment, capture_output=True, text=True,
+                              timeout=4 * BOOT_S, **options)
+        assert code in (None, done.returncode), f"{words}: {done.stdout}{done.stderr}"
+        return done
+
+    def bake(self, out, role, *options, append=""):
+        self.supervisor("image", "--disk", f"--profile={role}", "--out", out, "--append", self.accelerator.cmdline(append), *options)
+        return self.folder / out
+
+    def use_key(self, cluster, key):
+        folder = self.folder / "supervisor/clusters" / cluster
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / "ssh_config").write_text(f"IdentityFile {key}\nUserKnownHostsFile {self.folder}/known_hosts\nStrictHostKeyChecking accept-new\n"
+                                           "BatchMode yes\nServerAliveCountMax 12\n")
+
+    def rent(self, number, disk, **options):
+        self.servers.append(Server(self, number, disk, **options).start())
+        return self.servers[-1]
+
+    @staticmethod
+    def drop(*matches):
+        """Between the machines, instead of the earlier matches."""
+        rules = "".join(f"{match} drop\n" for match in ("ip length > 1450", *matches))
+        run("/usr/sbin/nft", "-f", "-",
+            input=f"flush ruleset\ntable ip cloud {{\nchain path {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n")
+
+    def make_network(self):
+        for name, value in (("ipv4/ip_forward", "1"), ("ipv4/conf/default/rp_filter", "1"), ("ipv4/conf/all/rp_filter", "1")):
+            pathlib.Path("/proc/sys/net", name).write_text(value)
+        lines = ["link set lo up", *(f"address add {address}/32 dev lo" for address in (GATEWAY, OPERATOR, METADATA))]
+        for number in NUMBERS:
+            lines += [f"tuntap add tap{number} mode tap", f"link set tap{number} up", f"address add {address_of(1)}/24 dev tap{number} noprefixroute",
+                      f"route add {address_of(number)} dev tap{number} src {OPERATOR}"]
+        run("ip", "-batch", "-", input="\n".join(lines) + "\n")
+        self.drop()
+        return subprocess.Popen(["/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--pid-file", "--leasefile-ro",
+                                 f"--dhcp-range={address_of(0)},static,255.255.255.0", "--dhcp-option=option:netmask,255.255.255.255",
+                                 f"--dhcp-option=option:classless-static-route,{GATEWAY}/32,0.0.0.0,0.0.0.0/0,{GATEWAY}", "--dhcp-authoritative",
+                                 *(f"--dhcp-host={mac_of(number)},{address_of(number)}" for number in NUMBERS)])
+
+    @contextlib.contextmanager
+    def open(self):
+        libc = ctypes.CDLL(None)
+        with open("/proc/thread-self/ns/net") as outside, contextlib.ExitStack() as stack:
+            assert libc.unshare(CLONE_NEWNET) == 0
+            stack.callback(libc.setns, outside.fileno(), CLONE_NEWNET)
+            stack.callback(stack.enter_context(self.make_network()).kill)
+            try:
+                yield self
+            finally:
+                for server in self.servers:
+                    server.cut_power()
+                    print(f"--- console of {server.address}\n{server.said()[-3000:]}")
+                    for disk in server.disks:
+                        disk.unlink(missing_ok=True)

@@ -1,0 +1,188 @@
+"""Two machines that boot the disk image, one by BIOS and one by UEFI: seeds, joining, the tunnel between them, and the slots.
+
+The tests are one story, in order.
+"""
+
+import io
+import json
+import os
+import socket
+import subprocess
+import tarfile
+import time
+
+import pytest
+
+from cloud import BOOT_S, GATEWAY, Cloud, address_of, mac_of, run
+from nodes import CommandFailed, wait_for
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+
+SETTINGS_AT, SLOT_B_AT = 12 << 20, 1040 << 20
+CARDS = {11: f"{mac_of(11)} {address_of(11)}/32 via {GATEWAY}", 12: "any dhcp"}
+
+
+class Node:
+    def __init__(self, cloud, number, label, user_data):
+        self.cloud, self.name = cloud, f"web{number}"
+        folder = cloud.folder / f"seed{number}"
+        (folder / user_data).parent.mkdir(parents=True, exist_ok=True)
+        (folder / user_data).write_text(f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11))
+        run("genisoimage", "-quiet", "-r", "-V", label, "-o", f"{folder}.iso", folder)
+        drive = ["-drive", f"if=none,id=seed,media=cdrom,file={folder}.iso", "-device", "ahci,id=sata", "-device", "ide-cd,drive=seed,bus=sata.0"]
+        self.server = cloud.rent(number, cloud.folder / "web/disk.raw", memory_mib=512, more=drive)
+
+    def ssh(self, command, data=b"", key="key"):
+        options = ["BatchMode=yes", "ConnectTimeout=20", "ServerAliveInterval=10", "IdentitiesOnly=yes", "StrictHostKeyChecking=accept-new",
+                   f"UserKnownHostsFile={self.cloud.folder}/known_hosts"]
+        return subprocess.run(["ssh", "-F", "none", "-i", self.cloud.folder / key, *(f"-o{option}" for option in options), "-p", "7922",
+                               f"_operator@{self.server.address}", command], input=data, capture_output=True)
+
+    def do(self, command, data=b""):
+        done = self.ssh(command, data)
+        if done.returncode != 0:
+            time.sleep(1)
+            raise CommandFailed(f"{self.name}: {command}: {done.stderr}")
+        return done.stdout.decode()
+
+    def refuses(self, command, data=b""):
+        done = self.ssh(command, data)
+        assert done.returncode == 1, done
+        return done.stderr.decode()
+
+    def facts(self):
+        return json.loads(wait_for(f"{self.name} responds", lambda: self.do("machine --json"), BOOT_S))
+
+    def tunnel(self):
+        return json.loads(self.ssh("status tunnel --json").stdout)["services"][0]
+
+    def sees(self, other):
+        return any(member["name"] == other.name and member["state"] == "alive" for member in json.loads(self.do("members --json")))
+
+    def reset(self, *damage):
+        self.server.cut_power()
+        with open(self.server.disks[0], "r+b") as disk:
+            for at in damage:
+                os.pwrite(disk.fileno(), b"x" * 2048, at)
+        self.server.start()
+
+    def write(self, slot, image, cut=None):
+        checksum = json.loads((image / "image.json").read_text())["blake2b"]["slot.tar"]
+        return self.ssh(f"machine write {slot} {checksum}", (image / "slot.tar").read_bytes()[:cut])
+
+
+def operator_key(cloud):
+    return f"operator-key = admin {(cloud.folder / 'key.pub').read_text()}"
+
+
+def invitation(nodes):
+    """The data node never comes."""
+    text = f"cluster = pair\nvoters = web11\nnetwork = wireguard\nhealth-port = 7980\n{operator_key(nodes[0].cloud)}"
+    keys = {node.server.number: node.facts() for node in nodes} | {13: {"key": "C" * 42 + "A=", "tunnel_key": "D" * 42 + "A="},
+                                                                   14: {"key": "E" * 42 + "A=", "tunnel_key": "F" * 42 + "A="}}
+    for number, role in ((11, "web"), (12, "web"), (13, "data"), (14, "php")):
+        text += (f"[node {role}{number}]\nrole = {role}\naddress = 10.77.0.{number}/24\nendpoint = {address_of(number)}\n"
+                 f"card = {CARDS.get(number, 'any dhcp')}\nkey = {keys[number]['key']}\ntunnel-key = {keys[number]['tunnel_key']}\n"
+                 + "disk = partition:supervisor-data\n" * (role == "data"))
+    text += ("[address web]\naddress = 10.77.0.100/24\nrole = web\nprefer = web11\n"
+             "[address nfs]\naddress = 10.77.0.101/24\nrole = data\nprefer = data13\n[site a.example]\naddress = nfs\nuser = 1001\n")
+    content, info = io.BytesIO(), tarfile.TarInfo("cluster.conf")
+    info.size = len(text)
+    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
+        archive.addfile(info, io.BytesIO(text.encode()))
+    return content.getvalue()
+
+
+def rent_pair(cloud):
+    return [Node(cloud, 11, "CIDATA", "user-data"), Node(cloud, 12, "config-2", "openstack/latest/user_data")]
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    cloud = Cloud(tmp_path_factory.mktemp("disk"))
+    cloud.bake("web", "web")
+    cloud.bake("panics", "web", append="rdinit=/missing")
+    for name in ("key", "stranger"):
+        run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", cloud.folder / name)
+    with cloud.open():
+        yield rent_pair(cloud)
+
+
+def test_a_new_node_makes_its_own_key_and_obeys_only_the_key_of_its_seed(pair):
+    first, second = (node.facts() for node in pair)
+    assert first["unjoined"] and second["unjoined"] and first["key"] != second["key"]
+    for node in pair:
+        assert f"its host key is {node.server.host_key(7922)}" in node.server.said()
+        assert "resets this machine after 30 s" in node.server.said()
+        assert b"Permission denied" in node.ssh("machine", key="stranger").stderr
+    pair[0].do("machine erase vda")
+    assert pair[0].facts()["disks"][0]["data_bytes"] == 1135 << 20
+
+
+def test_joined_nodes_meet_in_the_tunnel_and_find_the_mtu(pair):
+    archive = invitation(pair)
+    assert "with this node's key" in pair[0].refuses(f"machine join {pair[1].name}", archive)
+    for node in pair:
+        node.do(f"machine join {node.name}", archive)
+        node.reset()
+    for node, other in (pair, pair[::-1]):
+        assert not node.facts()["unjoined"]
+        wait_for("the other node", lambda: node.sees(other))
+        wait_for("the path's MTU", lambda: "MTU 1450" in node.tunnel()["why"])
+    assert "has not joined" in pair[0].refuses("machine erase vda")
+    with socket.create_connection((pair[0].server.address, 7980), 60) as health:
+        health.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        assert health.recv(100).startswith(b"HTTP/1.1 503"), "it has no php node"
+
+
+def test_a_tunnel_that_passes_only_small_packets_is_not_ready_and_says_so(pair):
+    node = pair[0]
+    node.cloud.drop("ip length > 1000")
+    wait_for("the alarm", lambda: (tunnel := node.tunnel())["state"] == "starting" and "small packets reach web12" in tunnel["alarm"])
+    node.cloud.drop()
+    wait_for("its end", lambda: (tunnel := node.tunnel())["state"] == "ready" and not tunnel["alarm"])
+
+
+def test_a_node_returns_with_its_clock_set_back_and_one_copy_of_its_settings_torn(pair):
+    node, other = pair
+    assert "secrets:1:" in node.refuses("machine secrets -", b"mail-pasword = x\n")
+    node.do("machine secrets -", b"mail-password = kept-on-disk\n")
+    with open(node.server.disks[0], "rb") as disk:
+        wait_for("both copies", lambda: os.pread(disk.fileno(), 4 << 20, SETTINGS_AT).count(b"kept-on-disk") == 2)
+    node.server.more += ["-rtc", "base=2024-01-01"]
+    node.reset(SETTINGS_AT + 600)
+    wait_for("the other node", lambda: node.sees(other), BOOT_S)
+    assert node.do("machine secrets") == "mail-password = kept-on-disk\n"
+
+
+def test_an_image_that_is_cut_off_cannot_be_booted_and_the_running_one_cannot_be_overwritten(pair):
+    node, image = pair[0], pair[0].cloud.folder / "web"
+    assert b"incomplete or damaged" in node.write("b", image, cut=3 << 20).stderr
+    assert "no image" in node.refuses("machine try b 60")
+    assert b"is running that slot" in node.write("a", image).stderr
+
+
+def test_an_image_whose_kernel_panics_boots_once(pair):
+    for node in pair:
+        assert node.write("b", node.cloud.folder / "panics").returncode == 0
+        node.do("machine try b 600")
+        node.reset()
+    for node in pair:
+        assert node.facts()["running"] == "a"
+        assert node.server.said().count("Kernel panic - not syncing") == 1
+
+
+def test_an_image_stays_only_if_it_is_kept_and_the_other_slot_boots_if_it_is_lost(pair):
+    kept, abandoned = pair
+    for node, seconds in ((kept, 3600), (abandoned, 10)):
+        assert node.write("b", node.cloud.folder / "web").returncode == 0
+        node.do(f"machine try b {seconds}")
+        node.reset()
+    assert kept.facts()["running"] == "b"
+    assert b"not permanent" in kept.write("a", kept.cloud.folder / "web").stderr
+    kept.do("machine keep b")
+    kept.reset()
+    assert kept.facts()["running"] == "b"
+    kept.reset(SLOT_B_AT)
+    wait_for("the end of the trial", lambda: "was not made permanent" in abandoned.server.said() and abandoned.facts()["running"] == "a", BOOT_S)
+    assert kept.facts()["running"] == "a"
