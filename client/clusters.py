@@ -11,6 +11,8 @@ import os
 import pathlib
 import re
 import subprocess
+import tempfile
+from typing import Any
 
 HOST_KEY = re.compile(r"(\S+)\s+(ssh-ed25519)\s+([A-Za-z0-9+/]{68})(\s.*)?")
 
@@ -37,6 +39,7 @@ class Cluster:
     port: int
     nodes: list[Node]
     folder: pathlib.Path
+    known_hosts: str = "known_hosts"
 
     @property
     def vms(self) -> list[Node]:
@@ -69,7 +72,7 @@ def load(name: str | None) -> Cluster:
     path = (pathlib.Path(name) if "/" in name else home() / name).absolute() / "cluster.json"
     try:
         stored = json.loads(path.read_bytes())
-        nodes = [Node(node["name"], node["role"], node["address"], node["operates"]) for node in stored["nodes"]]
+        nodes = [Node(node["name"], node["role"], node.get("endpoint", node["address"]), node["operates"]) for node in stored["nodes"]]
         return Cluster(stored["cluster"], stored["operator_port"], nodes, path.parent)
     except FileNotFoundError:
         raise UsageError(f'there is no cluster "{name}"; {choice}') from None
@@ -92,26 +95,41 @@ def read_host_keys(path: pathlib.Path) -> dict[str, str]:
 
 def replace(path: pathlib.Path, text: str) -> None:
     draft = path.with_name(f"{path.name}.{os.getpid()}")
+    draft.touch(0o600)
     draft.write_text(text, "utf-8")
     draft.replace(path)
 
 
-def connect(cluster_file: str, host_keys: str) -> Cluster:
-    """Registers a cluster, or updates it. Nodes that `host_keys` does not name keep their keys."""
+def read_summary(cluster_file: str, shown_as: str) -> dict[str, Any]:
     parsed = subprocess.run([os.environ["SUPERVISOR"], "config", "--json", "--", cluster_file], capture_output=True, check=False)
-    summary = json.loads(parsed.stdout)
+    summary: dict[str, Any] = json.loads(parsed.stdout)
     if parsed.returncode != 0:
-        raise ClientError(summary["error"])
+        raise ClientError(summary["error"].replace(cluster_file, shown_as))
     if not summary["operator_port"]:
-        raise ClientError(f"{cluster_file}: found no operator-key, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
-    folder = home() / summary["cluster"]
+        raise ClientError(f"{shown_as}: found no operator-key, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
+    return summary
+
+
+def summarize(text: str, shown_as: str) -> dict[str, Any]:
+    """Checks the text of a cluster file. Returns the JSON of `supervisor config`."""
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
+        print(text, end="", file=file, flush=True)
+        return read_summary(file.name, shown_as)
+
+
+def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, str], source: str = "known_hosts") -> Cluster:
+    """Registers a cluster, or updates it. Nodes that `new_keys` does not name keep their keys."""
     pinned = folder / "known_hosts"
-    keys = (read_host_keys(pinned) if pinned.exists() else {}) | read_host_keys(pathlib.Path(host_keys))
+    keys = (read_host_keys(pinned) if pinned.exists() else {}) | new_keys
     vms = [node["name"] for node in summary["nodes"] if node["role"] != "host"]
     if missing := [name for name in vms if name not in keys]:
-        raise ClientError(f"{host_keys}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
+        raise ClientError(f"{source}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
     folder.mkdir(0o700, parents=True, exist_ok=True)
     replace(pinned, "".join(f"{name} {keys[name]}\n" for name in vms))
-    del summary["text"]
-    replace(folder / "cluster.json", json.dumps(summary, indent=1) + "\n")
-    return load(summary["cluster"])
+    replace(folder / "cluster.json", json.dumps({key: value for key, value in summary.items() if key != "text"}, indent=1) + "\n")
+    return load(str(folder))
+
+
+def connect(cluster_file: str, host_keys: str) -> Cluster:
+    summary = read_summary(cluster_file, cluster_file)
+    return register(home() / summary["cluster"], summary, read_host_keys(pathlib.Path(host_keys)), host_keys)

@@ -5,7 +5,7 @@ import dataclasses
 from clusters import UsageError
 
 USAGE = "usage: supervisor -H CLUSTER [--node=NODE|all] VERB [ARGUMENT...]"
-WITH_VALUE = ("--link", "--lines", "-n", "--run")
+WITH_VALUE = ("--link", "--lines", "-n", "--run", "--images", "--pause", "--timeout")
 WITH_OWN_NODE_OPTION = ("check", "audit")
 
 
@@ -24,6 +24,24 @@ class Command:
 
     def has(self, *options: str) -> bool:
         return any(word in options for word in self.words[1:self._end_of_options()])
+
+    def value(self, option: str) -> str | None:
+        for i, word in enumerate(self.words[:self._end_of_options()]):
+            if word.partition("=")[0] == option:
+                return take_value(word, option, self.words[i + 1:])
+        return None
+
+    def seconds(self, option: str, default: int, least: int = 0) -> int:
+        text = (self.value(option) or str(default)).removesuffix("s")
+        if not text.isdecimal() or not least <= int(text) <= 86400:
+            raise UsageError(f'{option}: found "{text}", expected {least} to 86400 seconds')
+        return int(text)
+
+    def allow(self, *options: str) -> None:
+        """For a verb that the client carries out itself."""
+        for word in [*self.words[1:self._end_of_options()], *["--node"] * bool(self.node)]:
+            if word.startswith("-") and word.partition("=")[0] not in (*options, "--json"):
+                raise UsageError(f"{self.action}: found {word}, expected {', '.join(options)}")
 
     def positions(self) -> list[int]:
         """The indices of the words that are arguments."""

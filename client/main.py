@@ -9,10 +9,13 @@ import sys
 
 import all_nodes
 import clusters
+import create
+import members
 import one_node
 import routing
 import status
 import support
+import upgrade
 from clusters import ClientError, UsageError
 from command import Command, parse
 from transport import Transport, printable
@@ -30,10 +33,16 @@ def manage_clusters(command: Command) -> int:
         case ["connect", cluster_file, host_keys]:
             cluster = clusters.connect(cluster_file, host_keys)
             return answer(command, f"pinned the host keys of {len(cluster.vms)} nodes; next: supervisor -H {cluster.name} status")
+        case ["create", machines_file]:
+            command.allow("--images", "--yes")
+            return answer(command, create.run(command, machines_file))
+        case ["upgrade"]:
+            with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
+                return answer(command, upgrade.run(transport, command))
         case ["list"]:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
-    raise UsageError("expected `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 
 def refuse_extras(command: Command, arguments: int, *options: str) -> None:
@@ -47,6 +56,8 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "status" and (bare or command.has("--cluster")):
         refuse_extras(command, 0, "--cluster")
         return status.run(transport, command.cluster or transport.cluster.name, command.has("--json"))
+    if command.verb == "node":
+        return answer(command, members.run(transport, command))
     if command.verb == "support":
         refuse_extras(command, 1)
         return answer(command, support.run(transport, next(iter(command.arguments), None)))

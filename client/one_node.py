@@ -5,6 +5,7 @@ import dataclasses
 import io
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -30,6 +31,7 @@ class Request:
     data: bytes = b""  # the node waits for all of it
     stream: IO[bytes] | None = None  # instead of `data`, if it may be large
     terminal: bool = False
+    checksummed: bool = False  # the stream needs no gzip to show that it is whole
 
 
 def standard_input() -> IO[bytes]:
@@ -85,6 +87,11 @@ def prepare(command: Command) -> Request:
     elif command.action == "certificate put" and count >= 2:
         request.words, paths = split_files(command, 2)
         request.data = b"\n".join(map(read, paths))
+    elif command.action == "machine secrets" and count == 2:
+        words, [path] = split_files(command, 1)
+        request.words, request.data = [*words, "-"], read(path)
+    elif command.action in ("machine write", "machine install"):
+        request.stream, request.checksummed = standard_input(), True
     elif command.verb == "fill" and count in (1, 2) or command.action == "database load" and count in (2, 3):
         request.words, [path] = split_files(command, 1 if command.verb == "fill" else 2)
         if command.verb == "fill" and os.path.isdir(path):
@@ -109,7 +116,10 @@ def compressed(stream: IO[bytes]) -> Iterator[bytes]:
 def send(request: Request, pipe: IO[bytes]) -> None:
     try:
         with contextlib.suppress(BrokenPipeError), pipe:
-            pipe.writelines(compressed(request.stream) if request.stream else [request.data])
+            if request.stream and request.checksummed:
+                shutil.copyfileobj(request.stream, pipe)
+            else:
+                pipe.writelines(compressed(request.stream) if request.stream else [request.data])
             pipe.flush()
             if request.terminal:
                 pipe.write(os.read(0, 4096))  # one line: no verb asks twice

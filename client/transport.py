@@ -13,7 +13,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import IO, Any, TypeVar
 
 from clusters import ClientError, Cluster, Node
 
@@ -108,7 +108,7 @@ class Transport:
     def _ssh(self, node: Node, flags: Sequence[str], command: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
         options = list(ALWAYS)
         if node in self.cluster.vms:
-            known_hosts = quoted(self.cluster.folder / "known_hosts").replace("%", "%%")
+            known_hosts = quoted(self.cluster.folder / self.cluster.known_hosts).replace("%", "%%")
             options += [*PINNED, f"HostKeyAlias={node.name}", f"UserKnownHostsFile={known_hosts}"]
         with self._lock:
             if self.closed.is_set():
@@ -131,15 +131,22 @@ class Transport:
                         raise connection_error(node, messages.read(1 << 16).decode("utf-8", "replace"))
                     time.sleep(0.02)
 
+    def disconnect(self, node: Node) -> None:
+        """From a node that reboots. Otherwise the next command waits until the connection times out."""
+        if master := self._masters.pop(node, None):
+            master.terminate()
+            master.wait()
+
     def start(self, node: Node, words: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
         self.connect(node)
         command = shlex.join(words if node in self.cluster.vms else ["supervisor", *words])
         # If the connection breaks early, ssh would open another one and send the command again.
         return self._ssh(node, ["-oControlMaster=no", "-oProxyCommand=false"], [command], **streams)
 
-    def stream(self, node: Node, words: Sequence[str], receive: Callable[[int, bytes], None], seconds: float | None = None) -> int:
+    def stream(self, node: Node, words: Sequence[str], receive: Callable[[int, bytes], None], seconds: float | None = None,
+               stdin: IO[bytes] | None = None) -> int:
         """Calls receive(1 or 2, DATA) as the command writes. Returns its exit code."""
-        process = self.start(node, words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        process = self.start(node, words, stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         assert process.stdout and process.stderr
         deadline = seconds and time.monotonic() + seconds
         with process.stdout, process.stderr, selectors.DefaultSelector() as selector:
@@ -155,7 +162,8 @@ class Transport:
                         selector.unregister(key.fileobj)
         return exit_code(node, process)
 
-    def capture(self, node: Node, words: Sequence[str], seconds: float | None = RESPONSE_S) -> "subprocess.CompletedProcess[str]":
+    def capture(self, node: Node, words: Sequence[str], seconds: float | None = RESPONSE_S,
+                stdin: IO[bytes] | None = None) -> "subprocess.CompletedProcess[str]":
         output = {1: bytearray(), 2: bytearray()}
 
         def receive(number: int, data: bytes) -> None:
@@ -163,8 +171,17 @@ class Transport:
             if len(output[number]) > RESPONSE_BYTES:
                 raise ClientError(f"{node.name}: the response to `{words[0]}` is larger than {RESPONSE_BYTES >> 20} MiB")
 
-        code = self.stream(node, words, receive, seconds)
+        code = self.stream(node, words, receive, seconds, stdin)
         return subprocess.CompletedProcess(words, code, *(data.decode("utf-8", "replace") for data in output.values()))
+
+    def call(self, node: Node, words: Sequence[str], data: bytes | pathlib.Path = b"") -> str:
+        """The output of a command that must succeed, however long it takes. `data` is its input."""
+        with open(data, "rb") if isinstance(data, pathlib.Path) else tempfile.TemporaryFile() as stdin:
+            prefix = [f"--input={os.pwrite(stdin.fileno(), data, 0)}"] if data and isinstance(data, bytes) else []
+            done = self.capture(node, [*prefix, *words], None, stdin)
+        if done.returncode != 0:
+            raise ClientError(f"{node.name}: {' '.join(words[:2])}: {(done.stdout + done.stderr).strip().removeprefix('supervisor: ')}")
+        return done.stdout
 
     def query(self, node: Node, *words: str) -> Any:
         done = self.capture(node, [*words, "--json"])

@@ -72,7 +72,7 @@ def part_of(item):
         return "story"
     if "cluster" in item.fixturenames:
         return "cluster"
-    return "scenarios" if hasattr(item.module, "own_machines") else "machines"
+    return "scenarios" if hasattr(item.module, "own_machines") or "hosting" in item.fixturenames else "machines"
 
 
 @pytest.hookimpl(tryfirst=True)  # -m and xdist read the markers in the same hook

@@ -1,0 +1,85 @@
+"""supervisor cluster create"""
+
+import contextlib
+import dataclasses
+import pathlib
+import re
+import subprocess
+
+import cluster_file
+import clusters
+import images
+import machines_file
+import waiting
+from clusters import ClientError
+from command import Command
+from dialog import confirm, say
+from install import JOURNAL, Installation, with_trial_keys
+from transport import Transport
+
+
+def own_key() -> str:
+    agent = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True, check=False)
+    files = [pathlib.Path.home() / ".ssh" / f"id_{kind}.pub" for kind in ("ed25519", "ecdsa", "rsa")]
+    keys = agent.stdout.splitlines() if agent.returncode == 0 else [file.read_text("utf-8") for file in files if file.exists()]
+    if not keys:
+        raise ClientError("found no SSH key in your agent or in ~/.ssh, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
+    return " ".join(keys[0].split()[:2])
+
+
+def read_order(path: str) -> machines_file.Order:
+    order = machines_file.parse(path, pathlib.Path(path).read_text("utf-8-sig", "replace"))
+    if not any(key.lower().startswith("admin") for key in cluster_file.values(order.top, "operator-key")):
+        order.top += f"operator-key = admin {own_key()}\n"
+    if any(len(relay.split()) > 1 for relay in cluster_file.values(order.top, "mail-relay")):
+        raise ClientError(f"{path}: mail-relay: found a user, expected none yet: set its password with `machine secrets` afterwards")
+    return order
+
+
+def check(path: str, order: machines_file.Order, database: bool) -> str:
+    """Before the machines are examined, they get made-up addresses."""
+    machines = [dataclasses.replace(with_trial_keys(one), endpoint=one.endpoint or f"192.0.2.{number}", cards=one.cards or ["any dhcp"])
+                for number, one in enumerate(order.machines, 1)]
+    for first, second in ((a, b) for a in machines for b in machines if a.name < b.name and (a.host == b.host or a.endpoint == b.endpoint)):
+        raise ClientError(f"{path}: found {first.host} for both {first.name} and {second.name}, expected a machine for each node")
+    text = machines_file.render(dataclasses.replace(order, machines=machines), database)
+    clusters.summarize(text, path)
+    return text
+
+
+def next_steps(order: machines_file.Order) -> str:
+    addresses = [order.web_address] if order.web_address else [one.endpoint for one in order.machines if one.role == "web"]
+    return (f"{order.name} is running at {' and '.join(f'http://{address}/' for address in addresses)}\n"
+            f"next: supervisor -H {order.name} fill {order.site} DIRECTORY")
+
+
+def run(command: Command, path: str) -> str:
+    order = read_order(path)
+    folder = clusters.home() / order.name
+    if (folder / "cluster.json").exists() and not (folder / JOURNAL).exists():
+        raise ClientError(f"the cluster {order.name} exists already; to forget it, remove {folder}")
+    loaded = images.load(command.value("--images"), set(machines_file.ROLES))
+    database = "mariadb" in loaded["data"].parts
+    check(path, order, database)
+    installation = Installation(order.name, folder, order.machines, loaded)
+    order.machines = installation.machines
+    installation.examine()
+    planned = check(path, order, database)
+    installation.show_plan()
+    operator_keys = cluster_file.values(planned, "operator-key")
+    say("\n".join(f"operator-key = {key}" for key in operator_keys))
+    for key, effect in (("nameserver", "sites cannot look up names"), ("timeserver", "the clocks drift")):
+        if not cluster_file.values(planned, key):
+            say(f"{path} has no {key}: {effect} until you set one")
+    confirm(command, "Everything on these disks will be lost.")
+
+    installation.write_disks(operator_keys)
+    text = re.sub(r"\n{3,}", "\n\n", machines_file.render(order, database))
+    installation.join(text, dict.fromkeys(("data", "php"), f"database-key = {installation.database_key}\n"))
+    with contextlib.closing(Transport(clusters.register(folder, clusters.summarize(text, path), installation.host_keys))) as transport:
+        try:
+            waiting.retry(transport, lambda: waiting.require_redundancy(transport))
+        except ClientError as error:
+            raise ClientError(f"{error}\nsee `supervisor -H {order.name} why`; the provider's firewall must pass UDP between the nodes") from None
+    installation.finish()
+    return next_steps(order)

@@ -1,0 +1,22 @@
+"""Progress and questions of the commands that take minutes. They go to standard error, so that --json stays JSON."""
+
+import sys
+
+from clusters import ClientError
+from command import Command
+from transport import printable
+
+
+def say(text: str) -> None:
+    sys.stderr.write(printable(text) + "\n")
+    sys.stderr.flush()
+
+
+def confirm(command: Command, question: str) -> None:
+    if command.has("--yes"):
+        return
+    if not sys.stdin.isatty():
+        raise ClientError("nothing was changed; --yes carries out this plan")
+    print(f"{question} Type yes: ", end="", file=sys.stderr, flush=True)
+    if sys.stdin.readline().strip().lower() != "yes":
+        raise ClientError("nothing was changed")

@@ -1,0 +1,209 @@
+"""Turns machines into nodes. Each step is recorded in the cluster's folder, so the same command continues after an interruption."""
+
+import base64
+import concurrent.futures
+import contextlib
+import dataclasses
+import io
+import json
+import os
+import pathlib
+import re
+import subprocess
+import tarfile
+import threading
+from collections.abc import Callable
+
+import cluster_file
+import clusters
+import stock
+import waiting
+from clusters import ClientError, Cluster
+from dialog import say
+from images import Image
+from machine import DATA_MIB, Machine, choose_disks, recognise
+from status import size, table
+from transport import Transport, Unreachable, for_each
+
+UNJOINED_PORT = 7922
+INSTALLER_ROLE = "web"  # its image is the smallest
+JOURNAL, PINNED = "installing.json", "installing_hosts"
+
+
+def random_key() -> str:
+    return base64.b64encode(os.urandom(32)).decode()
+
+
+def with_trial_keys(machine: Machine) -> Machine:
+    """To check a cluster file before the node has made its keys."""
+    return dataclasses.replace(machine, key=random_key(), tunnel_key=random_key())
+
+
+def invitation(text: str, secrets: str) -> bytes:
+    """With the earliest time, so that any applied settings are newer."""
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
+        for name, data in (("cluster.conf", text.encode()), ("secrets", secrets.encode())):
+            info = tarfile.TarInfo(name)
+            info.size, info.mtime = len(data), 1
+            archive.addfile(info, io.BytesIO(data))
+    return content.getvalue()
+
+
+class Installation:
+    def __init__(self, name: str, folder: pathlib.Path, machines: list[Machine], images: dict[str, Image]) -> None:
+        self.name, self.folder, self.machines, self.images = name, folder, machines, images
+        self.database_key = random_key()  # of a new cluster
+        self.resumed = (folder / JOURNAL).exists()
+        self._lock = threading.Lock()
+        folder.mkdir(0o700, parents=True, exist_ok=True)
+        if self.resumed:
+            journal = json.loads((folder / JOURNAL).read_bytes())
+            self.machines, self.database_key = [Machine(**fields) for fields in journal["machines"]], journal["database_key"]
+            if [(one.role, one.host) for one in self.machines] != [(one.role, one.host) for one in machines]:
+                raise ClientError(f"the installation of {' '.join(one.host for one in self.machines)} is not finished. Repeat its command, "
+                                  f"or give it up by removing {folder / JOURNAL}")
+            say("continuing the interrupted installation")
+
+    @property
+    def host_keys(self) -> dict[str, str]:
+        return {machine.name: machine.host_key for machine in self.machines if machine.host_key}
+
+    def _pin(self, machine: Machine, host_key: str) -> None:
+        if not clusters.HOST_KEY.fullmatch(f"{machine.name} {host_key}"):
+            raise machine.error("it has sent no host key")
+        with self._lock:
+            machine.host_key = host_key
+            clusters.replace(self.folder / PINNED, "".join(f"{name} {key}\n" for name, key in self.host_keys.items()))
+
+    def _record(self) -> None:
+        with self._lock:
+            journal = {"machines": [dataclasses.asdict(machine) for machine in self.machines], "database_key": self.database_key}
+            clusters.replace(self.folder / JOURNAL, json.dumps(journal, indent=1))
+
+    def finish(self) -> None:
+        (self.folder / JOURNAL).unlink()
+        (self.folder / PINNED).unlink()
+
+    def _transport(self, machines: list[Machine]) -> "contextlib.closing[Transport]":
+        return contextlib.closing(Transport(Cluster(self.name, UNJOINED_PORT, [machine.node for machine in machines], self.folder, PINNED)))
+
+    def _on_all(self, step: Callable[[Transport, Machine], None]) -> None:
+        machines = {machine.node: machine for machine in self.machines}
+        with self._transport(self.machines) as transport:
+            futures = for_each(list(machines), lambda node: step(transport, machines[node]))
+            concurrent.futures.wait(futures)
+        if errors := [str(error) for future in futures if (error := future.exception())]:
+            raise ClientError("\n".join([*errors, "the same command continues from here"]))
+
+    # --- nothing is changed
+
+    def _examine_unjoined(self, machine: Machine, data_mib: int) -> bool:
+        """Whether the machine has booted our disk image. The plan shows its host key, for a comparison with the console."""
+        scan = subprocess.run(["ssh-keyscan", "-T", "15", "-t", "ed25519", "-p", str(UNJOINED_PORT), machine.endpoint],
+                              capture_output=True, text=True, errors="replace", check=False)
+        if not (found := re.search(r"(?m)^[^#\s]+ (ssh-ed25519 \S+)$", scan.stdout)):
+            return False
+        self._pin(machine, found[1])
+        with self._transport([machine]) as transport:
+            facts = waiting.ask(transport, machine.node, "machine")
+            machine.cards = cluster_file.values(transport.call(machine.node, ["config"]), "card")
+        if not facts["unjoined"]:
+            raise machine.error("it is a member of a cluster already")
+        if not facts["slots"].get(facts["running"], "").startswith(machine.role + " "):
+            raise machine.error(f"expected it to have booted the disk image of the role {machine.role}")
+        machine.stock = False
+        system = " ".join(disk["name"] for disk in facts["disks"] if disk["content"] == "system")
+        choose_disks(machine, facts, system, self.images[machine.role], data_mib)
+        return True
+
+    def _examine(self, machine: Machine, data_mib: int) -> None:
+        machine.endpoint = stock.endpoint(self.folder, machine)
+        try:
+            stock.examine(self.folder, machine, self.images[machine.role], data_mib)
+        except Unreachable:
+            if not self.resumed and not self._examine_unjoined(machine, data_mib):
+                raise
+
+    def examine(self, data_mib: int = 0) -> None:
+        """One machine at a time, because ssh may ask about its host key. After an interruption, a machine may have a new Debian."""
+        errors = []
+        for machine in (machine for machine in self.machines if machine.stock and not machine.written):
+            say(f"{machine.name}: checking {machine.host}")
+            try:
+                self._examine(machine, data_mib)
+            except ClientError as error:
+                errors.append(str(error))
+        if errors:
+            raise ClientError("\n".join([*errors, "nothing was changed"]))
+
+    def show_plan(self) -> None:
+        rows = [{"name": one.name, "endpoint": one.endpoint, "card": "; ".join(one.cards),
+                 "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
+                 "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else ""} for one in self.machines]
+        say("\n".join(table(rows, name="NODE", endpoint="ADDRESS", erased="ERASES", data="DATA", card="CARD")) + "\n")
+        for machine in (machine for machine in self.machines if not machine.stock):
+            say(f"{machine.name}: its console must show the host key {machine.host_key}")
+
+    # --- a reset brings the old system back
+
+    def _start_installer(self, transport: Transport, machine: Machine, operator_keys: list[str]) -> None:
+        if machine.written:
+            return
+        if machine.stock:
+            try:
+                say(f"{machine.name}: starting the installer")
+                self._pin(machine, stock.load(self.folder, machine, self.images[INSTALLER_ROLE], operator_keys))
+                self._record()
+                stock.boot(self.folder, machine)
+            except Unreachable:
+                if not machine.host_key:  # otherwise the installer may be running already
+                    raise
+        try:
+            facts = waiting.retry(transport, lambda: waiting.ask(transport, machine.node, "machine"))
+        except ClientError as error:
+            raise ClientError(f"{error}. Open TCP port {UNJOINED_PORT} in the provider's firewall, or reset the machine") from None
+        recognise(machine, machine.system_disk, facts["disks"], "system")
+        machine.key, machine.tunnel_key = str(facts.get("key")), str(facts.get("tunnel_key"))
+        if not all(re.fullmatch("[A-Za-z0-9+/]{43}=", key) for key in (machine.key, machine.tunnel_key)):
+            raise machine.error("it has sent no public keys")
+
+    # --- the old system is gone
+
+    def _write(self, transport: Transport, machine: Machine) -> None:
+        if machine.written:
+            return
+        image, node = self.images[machine.role], machine.node
+        facts = waiting.ask(transport, node, "machine")
+        system = recognise(machine, machine.system_disk, facts["disks"], "system")
+        data = recognise(machine, machine.data_disk, facts["disks"], "data") if machine.data_disk else system
+        if not facts["running"]:
+            say(f"{machine.name}: writing the system to {system}")
+            transport.call(node, ["machine", "install", system, image.blake2b["boot.img"]], image.folder / "boot.img")
+            transport.call(node, ["machine", "write", "a", image.blake2b["slot.tar"]], image.folder / "slot.tar")
+        if DATA_MIB[machine.role]:
+            say(f"{machine.name}: erasing the data partition on {data}")
+            transport.call(node, ["machine", "erase", data])
+        machine.written = True
+        self._record()
+
+    def write_disks(self, operator_keys: list[str]) -> None:
+        """No disk is written before every machine has shown that it runs our kernel, sees its disk and can be reached."""
+        self._record()
+        self._on_all(lambda transport, machine: self._start_installer(transport, machine, operator_keys))
+        self._on_all(self._write)
+
+    def join(self, text: str, secrets: dict[str, str]) -> None:
+        """`secrets`: lines of node.conf, by role."""
+        def join_one(transport: Transport, machine: Machine) -> None:
+            node = machine.node
+            if not machine.joined and waiting.ask(transport, node, "machine")["unjoined"]:
+                transport.call(node, ["machine", "join", machine.name], invitation(text, secrets.get(machine.role, "")))
+            machine.joined = True
+            self._record()
+            with contextlib.suppress(Unreachable):
+                if waiting.ask(transport, node, "machine")["unjoined"]:
+                    say(f"{machine.name}: booting")
+                    transport.call(node, ["reboot"])
+
+        self._on_all(join_one)

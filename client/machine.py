@@ -1,0 +1,76 @@
+"""A machine on its way to becoming a node, and whether it is fit for that. Pure."""
+
+import dataclasses
+from typing import Any
+
+from clusters import ClientError, Node
+from images import Image
+
+MIB = 1 << 20
+MEMORY_MIB = {"data": 1024, "php": 1024, "web": 512}
+FIRMWARE_SHARE = 0.1  # of the memory that a provider sells, the kernel may see so much less
+DATA_MIB = {"data": 1024, "php": 512, "web": 0}
+
+Disk = dict[str, Any]
+# Of `supervisor machine --json`, for health.fits().
+FACTS = {"unjoined": bool, "boot_id": str, "memory_mib": int, "running": str, "permanent": str, "slots": {"a": str, "b": str},
+         "disks": [{"name": str, "bytes": int, "sector_bytes": int, "data_bytes": int, "content": str, "fingerprint": str}]}
+
+
+@dataclasses.dataclass
+class Machine:
+    name: str
+    role: str
+    host: str  # as the operator names it to ssh
+    endpoint: str = ""
+    cards: list[str] = dataclasses.field(default_factory=list)
+    nameservers: list[str] = dataclasses.field(default_factory=list)
+    system_disk: Disk = dataclasses.field(default_factory=dict)
+    data_disk: Disk = dataclasses.field(default_factory=dict)  # empty: the rest of the system disk
+    stock: bool = True  # it runs another system; otherwise our disk image
+    # What has happened so far.
+    host_key: str = ""
+    key: str = ""
+    tunnel_key: str = ""
+    written: bool = False
+    joined: bool = False
+
+    @property
+    def node(self) -> Node:
+        return Node(self.name, self.role, self.endpoint, False)
+
+    def error(self, text: str) -> ClientError:
+        return ClientError(f"{self.name} ({self.host}): {text}")
+
+    def data_mib(self, image: Image) -> int:
+        """sfdisk aligns both ends of the partition to a MiB, and the table has a copy at the disk's end."""
+        return int((self.data_disk or self.system_disk)["bytes"] - 33 * 512) // MIB - (1 if self.data_disk else image.disk_mib - 1)
+
+
+def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Image, data_mib: int = 0) -> None:
+    """Raises if the machine is too small. Of the other disks, only an empty one is taken."""
+    memory_mib = max(MEMORY_MIB[machine.role], image.memory_mib)
+    if facts["memory_mib"] < max(memory_mib * (1 - FIRMWARE_SHARE), image.memory_mib):
+        raise machine.error(f"found {facts['memory_mib']} MiB of memory, expected {memory_mib} or more for the role {machine.role}")
+    disks = {disk["name"]: disk for disk in facts["disks"] if disk["sector_bytes"] == 512}
+    if system not in disks:
+        raise machine.error(f'found the system on "{system}", expected one disk with sectors of 512 bytes')
+    machine.system_disk = disks.pop(system)
+    if old := [disk["name"] for disk in facts["disks"] if disk["content"] in ("system", "data") and disk["name"] != system]:
+        raise machine.error(f"found a disk of another node, {old[0]}: detach it")
+    data_mib = max(data_mib, DATA_MIB[machine.role])
+    empty = [disk for disk in disks.values() if data_mib and disk["content"] == "empty" and disk["bytes"] // MIB - 2 >= data_mib]
+    machine.data_disk = max(empty, key=lambda disk: disk["bytes"], default={})
+    needed = image.disk_mib + (0 if machine.data_disk else data_mib)
+    if machine.system_disk["bytes"] // MIB < needed:
+        raise machine.error(f"found {machine.system_disk['bytes'] // MIB} MiB on {system}, expected {needed} or more for the role {machine.role}")
+
+
+def recognise(machine: Machine, planned: Disk, disks: list[Disk], content: str) -> str:
+    """The name of a disk under another kernel. `content`: what it has if an earlier run has begun with it."""
+    same_size = [disk for disk in disks if disk["bytes"] == planned["bytes"]]
+    found = ([disk for disk in same_size if disk["content"] == content]
+             or [disk for disk in same_size if (disk["content"], disk["fingerprint"]) == (planned["content"], planned["fingerprint"])])
+    if len(found) == 1 or found and planned["content"] == "empty":
+        return str(found[0]["name"])
+    raise machine.error(f"the new system finds {len(found)} disks like {planned['name']}, expected one; its image may lack the driver")

@@ -1,0 +1,134 @@
+"""supervisor node add|replace|remove"""
+
+import contextlib
+import itertools
+import math
+import time
+from typing import Any
+
+import cluster_file
+import clusters
+import images
+import machines_file
+import routing
+import waiting
+from clusters import ClientError, Node, UsageError
+from command import Command
+from dialog import confirm, say
+from install import INSTALLER_ROLE, Installation, with_trial_keys
+from machine import MIB, Machine
+from transport import Transport, Unreachable
+
+BALANCER_S = 60
+
+
+def current(transport: Transport) -> tuple[Node, dict[str, Any]]:
+    """A data node that can apply settings, and the summary of its cluster file."""
+    node = routing.choose(transport, Command(["apply"]))
+    return node, clusters.summarize(transport.call(node, ["config"]), "cluster.conf")
+
+
+def require_known(transport: Transport, summary: dict[str, Any]) -> None:
+    if {node["name"] for node in summary["nodes"]} != {node.name for node in transport.cluster.nodes}:
+        raise ClientError("the cluster has other nodes than this client knows: run `supervisor cluster connect` again")
+
+
+def require_database(summary: dict[str, Any], loaded: dict[str, images.Image]) -> None:
+    if "data" in loaded and "mariadb" not in loaded["data"].parts and cluster_file.values(cluster_file.sections(summary["text"])[0], "database"):
+        raise ClientError(f"{loaded['data'].folder}: the cluster has a database, so this image needs --with mariadb")
+
+
+def balancer_seconds(command: Command, summary: dict[str, Any]) -> int:
+    return command.seconds("--pause", BALANCER_S if summary["health_port"] else 0)
+
+
+def drain(transport: Transport, node: Node, pause_s: int) -> None:
+    say(f"{node.name}: draining")
+    transport.call(node, ["drain"])
+    if node.role == "web" and pause_s:
+        say(f"{node.name}: giving the load balancer {pause_s} s to notice")
+        time.sleep(pause_s)
+
+
+def is_alive(transport: Transport, witness: Node, name: str) -> bool:
+    return any(member["name"] == name and member["state"] in ("alive", "suspect") for member in waiting.ask(transport, witness, "members"))
+
+
+def with_machine(summary: dict[str, Any], machine: Machine) -> str:
+    if any(node["name"] == machine.name for node in summary["nodes"]):
+        return cluster_file.replace_node(summary["text"], machine)
+    return cluster_file.add_node(summary["text"], machine, cluster_file.network_of(summary["text"], summary["nodes"][0]["name"]))
+
+
+def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
+    cluster = transport.cluster
+    data_node, summary = current(transport)
+    if "endpoint" not in summary["nodes"][0]:
+        raise ClientError("this command needs a cluster of `supervisor cluster create`")
+    loaded = images.load(command.value("--images"), {role, INSTALLER_ROLE})
+    require_database(summary, loaded)
+    names = [node["name"] for node in summary["nodes"]]
+    name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
+    installation = Installation(cluster.name, cluster.folder, [Machine(name, role, machines_file.host(host))], loaded)
+    [machine] = installation.machines
+    if not installation.resumed:
+        require_known(transport, summary)
+        if is_alive(transport, data_node, name):
+            raise ClientError(f"{name} is alive: drain it and power it off first")
+    data_bytes = max(disk["data_bytes"] for disk in waiting.ask(transport, data_node, "machine")["disks"]) if role == "data" else 0
+    installation.examine(data_bytes // MIB)
+    clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf")
+    secrets = transport.call(data_node, ["machine", "secrets"])
+    installation.show_plan()
+    confirm(command, "Everything on these disks will be lost.")
+
+    installation.write_disks(cluster_file.values(summary["text"], "operator-key"))
+    data_node, summary = current(transport)  # minutes have passed
+    text = with_machine(summary, machine)
+    if machine.key not in summary["text"]:
+        say(f"{machine.name}: telling the other nodes")
+        transport.call(data_node, ["apply", "-", "--yes"], text.encode())
+    installation.join(text, {"data": secrets, "php": "".join(f"database-key = {key}\n" for key in cluster_file.values(secrets, "database-key"))})
+    with contextlib.closing(Transport(clusters.register(cluster.folder, clusters.summarize(text, "cluster.conf"), installation.host_keys))) as new:
+        if role == "data":
+            say(f"{machine.name}: copying the data; this continues if you interrupt the command")
+            waiting.retry(new, lambda: waiting.require_redundancy(new, [machine.name]), math.inf)
+        waiting.retry(new, lambda: waiting.require_ready(new, data_node, [machine.name]))
+    installation.finish()
+    return f"{machine.name} is ready at {machine.endpoint}"
+
+
+def remove(transport: Transport, command: Command, node: Node) -> str:
+    data_node, summary = current(transport)
+    require_known(transport, summary)
+    others = [other.name for other in transport.cluster.nodes if other.role == node.role and other != node]
+    if node.role not in ("php", "web") or not others or any(one["votes"] for one in summary["nodes"] if one["name"] == node.name):
+        raise ClientError(f"{node.name} cannot be removed: expected a php or web node that is no voter, and not the last of its role")
+    confirm(command, f"{node.name} will be drained, powered off and removed from the cluster.")
+    if is_alive(transport, data_node, node.name):
+        drain(transport, node, balancer_seconds(command, summary))
+        with contextlib.suppress(Unreachable):
+            transport.call(node, ["poweroff"])
+
+    def require_gone() -> None:
+        if is_alive(transport, data_node, node.name):
+            raise ClientError(f"{node.name} is still running")
+
+    waiting.retry(transport, require_gone)
+    data_node, summary = current(transport)
+    text = cluster_file.remove_node(summary["text"], node.name, others[0])
+    transport.call(data_node, ["apply", "-", "--yes"], text.encode())
+    clusters.register(transport.cluster.folder, clusters.summarize(text, "cluster.conf"), {})
+    return f"{node.name} is removed. Its disk was not erased"
+
+
+def run(transport: Transport, command: Command) -> str:
+    command.allow("--images", "--pause", "--yes")
+    match command.arguments:
+        case ["add", "php" | "web" as role, host]:
+            return install(transport, command, role, host)
+        case ["replace", name, host] if transport.cluster.node(name).role in machines_file.ROLES:
+            return install(transport, command, transport.cluster.node(name).role, host, name)
+        case ["remove", name]:
+            return remove(transport, command, transport.cluster.node(name))
+    raise UsageError("expected `node add php|web MACHINE`, `node replace NODE MACHINE` or `node remove NODE`")

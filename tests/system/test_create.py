@@ -1,0 +1,127 @@
+"""What `cluster create` and `node` decide before they touch a machine. tests/vm/test_rented.py has the machines."""
+
+import dataclasses
+import hashlib
+import importlib
+import json
+import subprocess
+import sys
+import types
+import unittest.mock
+
+import pytest
+
+from supervised import BINARY
+from test_manual import TOP, blocks
+
+KEY = "operator-key = admin ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43 + "\n"
+EXAMPLE = blocks("INSTALL.md", "Create the cluster")[1] + KEY
+
+
+@pytest.fixture
+def client(monkeypatch, tmp_path):
+    """The demo has modules of the same names."""
+    names = [path.stem for path in (TOP / "client").glob("*.py")]
+    monkeypatch.syspath_prepend(TOP / "client")
+    monkeypatch.setenv("SUPERVISOR", str(BINARY))
+    monkeypatch.chdir(tmp_path)
+    with unittest.mock.patch.dict(sys.modules):
+        for name in names:
+            sys.modules.pop(name, None)
+        yield types.SimpleNamespace(**{name: importlib.import_module(name) for name in names})
+
+
+def planned(client, text):
+    with open("hosting.conf", "w", encoding="utf-8", newline="") as file:
+        file.write(text)
+    return client.create.check("hosting.conf", client.create.read_order("hosting.conf"), database=True)
+
+
+def refusal(client, call, *arguments):
+    with pytest.raises(client.clusters.ClientError) as raised:
+        call(*arguments)
+    return str(raised.value)
+
+
+@pytest.mark.parametrize("more", ["", "web-address = 203.0.113.80\noperator-from = 198.51.100.0/24, 192.0.2.200\nnameserver = 10.77.0.2\n"])
+def test_the_file_of_the_manual_gives_a_cluster_whose_services_compile(client, tmp_path, more):
+    (tmp_path / "cluster.conf").write_text(text := planned(client, EXAMPLE + more))
+    done = subprocess.run([BINARY, "check", tmp_path, f"--accounts={TOP}/image/root/common/etc"], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert f"address = 10.{78 if more else 77}.0.11/24" in text, "the tunnel must not hide the name server"
+
+
+def test_a_file_as_people_type_it_names_the_same_machines(client):
+    typed = "\ufeff" + EXAMPLE.replace("data = 203.0.113.11 ", "Data=root@203.0.113.11,  # first\n  data = ").replace("\n", "\r\n")
+    planned(client, typed)
+    assert client.create.read_order("hosting.conf").machines == client.machines_file.parse("", EXAMPLE).machines
+
+
+@pytest.mark.parametrize("old, new, message", [
+    ("timeserver", "timesever", 'hosting.conf:6: timesever: unknown key in the top, did you mean "timeserver"'),
+    ("203.0.113.21", "-oProxyCommand=x", 'hosting.conf:3: php: found "-oProxyCommand=x"'),
+    ("= hosting", "= ../x", 'hosting.conf:1: cluster: found "../x"'),
+    (" 203.0.113.12", "", "data: found 1 machines, expected two"),
+    ("203.0.113.32", "203.0.113.11", "for both data1 and web2"),
+    ("site = example.org", "[site example.org]", "hosting.conf:5: "),
+    ("timeserver = pool.ntp.org", "gateway = 10.78.0.1", "no gateway at the top"),
+])
+def test_a_mistake_in_the_file_is_named(client, old, new, message):
+    assert message in refusal(client, planned, client, EXAMPLE.replace(old, new))
+
+
+@pytest.mark.parametrize("old, new, message", [
+    ("any dhcp", "eth0 dhcp", 'found "eth0", expected a MAC address'),
+    ("any dhcp", "any dhcp via 192.0.2.9", 'found "via"'),
+    ("any dhcp", "any dhcp mtu 900", 'found "900"'),
+    ("endpoint = 192.0.2.2\n", "", "expected the keys card, endpoint and tunnel-key"),
+    ("endpoint = 192.0.2.2", "endpoint = 192.0.2.1", "that no other node has"),
+    ("10.77.0.101/24", "203.0.113.101/24", "only a web address may be public"),
+    ("network = wireguard", "operator-from = 192.0.2.0/24", "a plain network has no firewall"),
+])
+def test_a_network_that_would_not_work_or_not_protect_is_refused(client, old, new, message):
+    assert message in refusal(client, client.clusters.summarize, planned(client, EXAMPLE).replace(old, new), "cluster.conf")
+
+
+def test_a_node_is_added_replaced_and_removed_and_nothing_else_changes(client):
+    before = planned(client, EXAMPLE)
+    first = client.install.with_trial_keys(client.machine.Machine("php3", "php", "x", "192.0.2.30", ["any dhcp"]))
+    second = client.install.with_trial_keys(dataclasses.replace(first, endpoint="192.0.2.31"))
+    text = before
+    for machine in (first, second):
+        text = client.members.with_machine(client.clusters.summarize(text, ""), machine)
+    last = client.clusters.summarize(text, "")["nodes"][-1]
+    assert (last["name"], last["address"], last["endpoint"]) == ("php3", "10.77.0.23", "192.0.2.31") and first.key not in text
+    assert client.cluster_file.remove_node(text, "php3", "php1") == before
+
+
+def disk(name, mib, content):
+    return {"name": name, "bytes": mib << 20, "sector_bytes": 512, "content": content, "fingerprint": "" if content == "empty" else name}
+
+
+def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_names(client):
+    machine, image = client.machine.Machine("data1", "data", "x"), types.SimpleNamespace(memory_mib=0, disk_mib=2065)
+    disks = [disk("sda", 3000, "other"), disk("sdb", 3000, "other"), disk("sdc", 3000, "empty")]
+    assert "found 3000 MiB on sda" in refusal(client, client.machine.choose_disks, machine, {"memory_mib": 1000, "disks": disks[:2]}, "sda", image)
+    client.machine.choose_disks(machine, {"memory_mib": 1000, "disks": disks}, "sda", image)
+    swapped = [one | {"name": name} for one, name in zip(disks, ("sdc", "sda", "sdb"))]
+    assert client.machine.recognise(machine, machine.system_disk, swapped, "system") == "sdc"
+    assert client.machine.recognise(machine, machine.data_disk, swapped, "data") == "sdb"
+    assert "finds 2 disks" in refusal(client, client.machine.recognise, machine, machine.system_disk, [disks[0], swapped[0]], "system")
+
+
+def test_a_damaged_image_and_one_of_another_role_are_refused(client, tmp_path):
+    facts = {"id": "web 0 1", "parts": [], "memory_mib": 0, "disk_mib": 1, "command_line": "",
+             "blake2b": {"slot.tar": hashlib.blake2b(b"whole").hexdigest()}}
+    (tmp_path / "image.json").write_text(json.dumps(facts))
+    (tmp_path / "slot.tar").write_bytes(b"whole")
+    assert client.images.load_one(tmp_path, "web").id == "web 0 1"
+    assert "of the profile web" in refusal(client, client.images.load_one, tmp_path, "php")
+    (tmp_path / "slot.tar").write_bytes(b"whol")
+    assert "is damaged" in refusal(client, client.images.load_one, tmp_path, "web")
+
+
+@pytest.mark.parametrize("words", [["erase", "no-such-disk"], ["install", "no-such-disk", "0"], ["join", "x"]])
+def test_the_steps_of_an_installation_do_nothing_on_an_ordinary_machine(words):
+    done = subprocess.run([BINARY, "machine", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    assert done.returncode == 1 and "was not booted from a disk" in done.stderr

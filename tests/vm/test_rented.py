@@ -1,0 +1,289 @@
+"""Six rented machines with Debian become a cluster, by the commands of INSTALL.md. The tests are one story, in order."""
+
+import contextlib
+import http.client
+import json
+import os
+import selectors
+import signal
+import socket
+import subprocess
+import threading
+import time
+
+import pytest
+
+from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, run, stock_debian
+from nodes import wait_for
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+
+SITE, SECRET = "example.org", "only-inside-the-tunnel"
+MACHINES = {"data1": (11, {}), "data2": (12, {"second_disk": True}), "php1": (14, {}), "php2": (16, {}),
+            "web1": (13, {"memory_mib": 512}), "web2": (15, {"memory_mib": 512, "serial": False})}
+PAGES = {
+    "index.php": f"""<?php
+        $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));
+        if ($n = (int)($_GET['n'] ?? 0)) {{
+            $db->query("REPLACE INTO notes VALUES ($n, '{SECRET}')");
+            $file = fopen("note-$n", 'w');
+            if (!fwrite($file, '{SECRET}') || !fsync($file)) http_response_code(500);
+        }} else {{
+            $db->query('CREATE TABLE IF NOT EXISTS notes (n INT PRIMARY KEY, note TEXT)');
+            foreach ($db->query('SELECT * FROM notes') as $row)
+                if (@file_get_contents("note-$row[n]") === $row['note']) echo "$row[n] ";
+        }}""",
+    "reach.php": "<?php echo @fsockopen($_GET['host'], (int)$_GET['port'], $code, $text, 20) ? 'open' : 'closed';",
+}
+
+
+def get(address, path, port=80, timeout=120):
+    with contextlib.closing(http.client.HTTPConnection(address, port, timeout=timeout)) as connection:
+        try:
+            connection.request("GET", path, headers={"Host": SITE})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            return 0, repr(error)
+
+
+class Hosting:
+    def __init__(self, cloud):
+        self.cloud, self.acknowledged, self.number = cloud, set(), 0
+        cloud.use_key("hosting", stock_debian() / "key")
+        self.servers = {name: cloud.rent(number, stock_debian() / "disk", **options) for name, (number, options) in MACHINES.items()}
+        for server in self.servers.values():
+            server.host_key(22)
+
+    def write_file(self, **roles):
+        lines = ["cluster = hosting", f"site = {SITE}", f"operator-key = admin {(stock_debian() / 'key.pub').read_text()}"]
+        for role in ("data", "php", "web"):
+            lines.append(f"{role} = " + " ".join(self.servers[name].address for name in roles.get(role, (role + "1", role + "2"))))
+        (self.cloud.folder / "hosting.conf").write_text("\n".join(lines))
+
+    def do(self, *words, **options):
+        return self.cloud.supervisor("-H", "hosting", *words, **options)
+
+    def facts(self, name):
+        return json.loads(self.do("--node", name, "machine", "--json").stdout)
+
+    def wait_whole(self):
+        wait_for("a healthy cluster", lambda: self.do("status", code=None).returncode == 0 or time.sleep(10), BOOT_S)
+
+    def page(self, path):
+        """As a load balancer does."""
+        for server in (self.servers["web1"], self.servers["web2"]):
+            if get(server.address, "/", 7980, timeout=10)[0] == 200:
+                return get(server.address, path)
+        return 0, "no web node is ready"
+
+    def write(self):
+        self.number += 1
+        status, body = self.page(f"/?n={self.number}")
+        if status == 200:
+            self.acknowledged.add(self.number)
+        return status, body
+
+    def serves_and_has_lost_nothing(self):
+        wait_for("a page that writes", lambda: self.write()[0] == 200 or time.sleep(1), BOOT_S)
+        assert self.acknowledged <= set(map(int, self.page("/")[1].split()))
+
+    @contextlib.contextmanager
+    def no_request_fails(self):
+        over, responses = threading.Event(), []
+
+        def client():
+            while not over.wait(2):
+                responses.append((*self.write(), time.strftime("%T")))
+
+        thread = threading.Thread(target=client)
+        thread.start()
+        try:
+            yield
+        finally:
+            over.set()
+            thread.join()
+        print(f"{len(responses)} requests")
+        assert responses and not (failed := [response for response in responses if response[0] != 200]), responses and failed
+        self.serves_and_has_lost_nothing()
+
+
+@pytest.fixture(scope="module")
+def hosting(tmp_path_factory):
+    cloud = Cloud(tmp_path_factory.mktemp("rented"))
+    stock_debian()
+    for folder in ("images", "next"):
+        for role, *options in (("data", "--with", "mariadb"), ("php",), ("web",)):
+            cloud.bake(f"{folder}/{role}", role, *options, append=f"release.name={folder}")
+    (cloud.folder / "empty").touch()
+    cloud.bake("broken/web", "web", "--add", "empty:/usr/sbin/lighttpd")
+    for role in ("data", "php"):
+        (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
+    with cloud.open():
+        yield Hosting(cloud)
+
+
+CREATE = ("cluster", "create", "hosting.conf", "--images", "images")
+
+
+def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(hosting):
+    hosting.write_file(php=("php1", "web1"), web=("php2", "web2"))
+    assert "MiB of memory, expected 1024 or more for the role php" in hosting.cloud.supervisor(*CREATE, "--yes", code=1).stderr
+    hosting.write_file()
+    plan = hosting.cloud.supervisor(*CREATE, code=1).stderr
+    print(plan)
+    assert "vda vdb" in plan and "nothing was changed" in plan
+    assert all(server.is_stock() for server in hosting.servers.values())
+
+
+def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
+    cloud = hosting.cloud
+    with subprocess.Popen([cloud.program, *CREATE, "--yes"], cwd=cloud.folder, env=cloud.environment, start_new_session=True) as first:
+        try:
+            wait_for("the first disk", lambda: first.poll() is not None or not all(one.is_stock() for one in hosting.servers.values()), 2 * BOOT_S)
+            assert first.poll() is None
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(first.pid, signal.SIGKILL)
+    assert f"http://{hosting.servers['web1'].address}/" in cloud.supervisor(*CREATE, "--yes").stdout
+    assert "exists already" in cloud.supervisor(*CREATE, "--yes", code=1).stderr
+    (cloud.folder / "site").mkdir(exist_ok=True)
+    for name, text in PAGES.items():
+        (cloud.folder / "site" / name).write_text(text)
+    hosting.do("fill", SITE, "site")
+    wait_for("the site's database", lambda: hosting.page("/") == (200, "") or time.sleep(1), BOOT_S)
+    hosting.serves_and_has_lost_nothing()
+
+
+def test_the_provider_sees_no_file_content_and_no_sql(hosting):
+    between, nodes = [], {socket.inet_aton(server.address) for server in hosting.servers.values()}
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x0800)) as capture:
+        writer = threading.Thread(target=hosting.serves_and_has_lost_nothing)
+        writer.start()
+        while writer.is_alive():
+            if {(packet := capture.recv(1 << 16))[12:16], packet[16:20]} <= nodes:
+                between.append(packet)
+    assert {(packet[9], int.from_bytes(packet[22:24])) for packet in between} == {(socket.IPPROTO_UDP, 7948)}
+    assert not any(SECRET.encode() in packet for packet in between)
+
+
+def open_ports(address, ports):
+    with contextlib.ExitStack() as stack:
+        selector = stack.enter_context(selectors.DefaultSelector())
+        for port in ports:
+            probe = stack.enter_context(socket.socket())
+            probe.setblocking(False)
+            probe.connect_ex((address, port))
+            selector.register(probe, selectors.EVENT_WRITE, port)
+        socket.create_connection((address, 7922), 60).close()  # it has handled the earlier packets by now
+        return {key.data for key, _ in selector.select(0)}
+
+
+def test_only_the_documented_ports_respond(hosting):
+    """Not even with a reset. The SFTP port sends one until a site has a key."""
+    ports = [*range(1, 128), 443, 2049, 2050, 3306, 4789, 7788, 7789, 7922, 7946, 7947, 7948, 7980, 21064, *range(20000, 65536, 997)]
+    for name, server in hosting.servers.items():
+        assert open_ports(server.address, ports) == ({22, 80, 443, 7922, 7980} if name.startswith("web") else {7922}), name
+
+
+def test_a_site_reaches_the_metadata_service_only_if_the_operator_allows_it(hosting):
+    def reaches(host, port):
+        return hosting.page(f"/reach.php?host={host}&port={port}")[1]
+
+    with socket.create_server(("", 80)):  # stands in for it, and for any server on the internet
+        assert reaches(OPERATOR, 80) == "open"
+        for target in ((METADATA, 80), ("10.77.0.61", 7980), (hosting.servers["data1"].address, 7922)):
+            assert reaches(*target) == "closed", target
+        text = hosting.do("config").stdout
+        assert "cannot change" in hosting.do("apply", "-", "--yes", input="tunnel-port = 7000\n" + text, code=1).stderr
+        with hosting.no_request_fails():
+            hosting.do("apply", "-", "--yes", input=f"sites-may-reach = {METADATA}\n{text}")
+            wait_for("the new rule", lambda: reaches(METADATA, 80) == "open")
+
+
+def test_a_data_node_that_pauses_for_two_seconds_is_not_reset(hosting):
+    boots = [hosting.facts(name)["boot_id"] for name in ("data1", "data2")]
+    with hosting.no_request_fails():
+        for name in ("data1", "data2"):
+            for number, seconds in ((signal.SIGSTOP, 2), (signal.SIGCONT, 8)):
+                hosting.servers[name].process.send_signal(number)
+                time.sleep(seconds)
+    assert [hosting.facts(name)["boot_id"] for name in ("data1", "data2")] == boots
+
+
+def test_an_upgrade_fails_no_request(hosting):
+    with hosting.no_request_fails():
+        print(hosting.do("cluster", "upgrade", "--images", "next", "--pause=5", "--yes").stderr)
+    assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("b", "b")}
+    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(hosting.facts("php1")["slots"]["a"]) == 2
+
+
+def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
+    with hosting.no_request_fails():
+        said = hosting.do("cluster", "upgrade", "--images", "broken", "--pause=5", "--timeout=60", "--yes", code=1).stderr
+    print(said)
+    assert "web1 has fallen back" in said and "web2: writing" not in said
+    hosting.wait_whole()
+
+
+def test_a_dead_data_node_is_replaced_and_then_serves_alone(hosting):
+    empty = hosting.cloud.rent(18, stock_debian() / "disk")
+    replace = ("node", "replace", "data2", empty.address, "--images", "next", "--yes")
+    assert "data2 is alive" in hosting.do(*replace, code=1).stderr
+    hosting.servers["data2"].cut_power()
+    hosting.serves_and_has_lost_nothing()
+    assert "cannot spare a node" in hosting.do("cluster", "upgrade", "--images", "images", "--yes", code=1).stderr
+    empty.host_key(22)
+    print(hosting.do(*replace).stderr)
+    hosting.servers["data2"] = empty
+    hosting.servers["data1"].cut_power()
+    hosting.serves_and_has_lost_nothing()
+    hosting.servers["data1"].start()
+    hosting.wait_whole()
+
+
+def test_the_site_survives_a_power_cut_of_each_php_and_web_node(hosting):
+    for names in (("php1", "web1"), ("php2", "web2")):
+        for name in names:
+            hosting.servers[name].cut_power()
+        hosting.serves_and_has_lost_nothing()
+        for name in names:
+            hosting.servers[name].start()
+        hosting.wait_whole()
+
+
+def test_a_web_node_joins_and_leaves_while_the_site_is_served(hosting):
+    """This one has booted the disk image."""
+    seed = hosting.cloud.folder / "seed"
+    seed.write_text(f"operator-key = admin {(stock_debian() / 'key.pub').read_text()}")
+    server = hosting.cloud.rent(17, hosting.cloud.bake("seeded", "web", "--seed", seed) / "disk.raw", memory_mib=512)
+    host_key = server.host_key(7922)
+    with hosting.no_request_fails():
+        assert host_key in hosting.do("node", "add", "web", server.address, "--images", "next", "--yes").stderr
+        assert get(server.address, "/")[0] == 200
+        assert "no voter" in hosting.do("node", "remove", "web1", "--yes", code=1).stderr
+        hosting.do("node", "remove", "web3", "--pause=0", "--yes")
+    assert "web3" not in hosting.do("config").stdout
+
+
+def test_only_the_listed_addresses_reach_the_operators_port(hosting):
+    def connects(source):
+        with contextlib.suppress(TimeoutError), socket.create_connection((hosting.servers["web1"].address, 7922), 10, (source, 0)):
+            return True
+
+    text, stranger = hosting.do("config").stdout, address_of(1)
+    assert "your own address" in hosting.do("apply", "-", "--yes", input=f"operator-from = {stranger}/25\n{text}", code=1).stderr
+    assert connects(stranger)
+    hosting.do("apply", "-", "--yes", input=f"operator-from = 198.51.100.0/24\n{text}")
+    wait_for("the new rule", lambda: not connects(stranger) or time.sleep(2))
+    assert connects(OPERATOR)
+
+
+def test_a_public_address_moves_between_the_cards_of_the_web_nodes(hosting):
+    """This provider has no Ethernet segment, so the test leads the address to each node's card."""
+    public = address_of(80)
+    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout + f"[address public]\naddress = {public}/32\nrole = web\nprefer = web1\n")
+    for name in ("web2", "web1"):
+        run("ip", "route", "replace", public, "dev", f"tap{hosting.servers[name].number}", "src", OPERATOR)
+        wait_for("the move", lambda: hosting.do("lease", "move", "public", name, code=None).returncode == 0)
+        wait_for(f"{name} serves it", lambda: get(public, "/", timeout=20)[0] == 200)
