@@ -20,7 +20,7 @@ const struct network_node *network_node(const struct cluster *cluster,
 	return nodes ? &nodes[node->id - 1] : &plain;
 }
 
-static struct in_addr network_of(struct in_addr address, uint8_t length)
+struct in_addr network_of(struct in_addr address, uint8_t length)
 {
 	return (struct in_addr){length ? address.s_addr & htonl(~0U << (32 - length)) : 0};
 }
@@ -98,9 +98,8 @@ static bool set_card(struct parser *parser, const struct place *place, const cha
 
 static bool set_endpoint(struct parser *parser, const struct place *place, const char *value)
 {
-	struct network_node *node = parser_node(parser, place);
-
-	return node && value_ipv4(place, value, &node->endpoint);
+	return value_ipv4(place, value,
+			  &parser->cluster->node[parser->cluster->node_count - 1].endpoint);
 }
 
 static bool set_tunnel_key(struct parser *parser, const struct place *place, const char *value)
@@ -161,16 +160,17 @@ static const char *node_problem(const struct cluster *cluster, size_t index)
 
 	if (strcmp(node->role, "host") == 0)
 		return "a role other than host, which has no tunnel";
-	if (!own->card_count || !own->endpoint.s_addr || sodium_is_zero(own->tunnel_key, KEY_BYTES))
+	if (!own->card_count || !node->endpoint.s_addr ||
+	    sodium_is_zero(own->tunnel_key, KEY_BYTES))
 		return "the keys card, endpoint and tunnel-key";
 	if (!is_inside(cluster, node->address.address) ||
 	    node->address.length != cluster->node[0].address.length)
 		return "an address in the network of the first node";
-	if (is_inside(cluster, own->endpoint))
+	if (is_inside(cluster, node->endpoint))
 		return "an endpoint outside the network of the nodes' addresses";
 	for (size_t i = 0; i < index; i++) {
 		const struct network_node *other = network_node(cluster, &cluster->node[i]);
-		if (other->endpoint.s_addr == own->endpoint.s_addr ||
+		if (cluster->node[i].endpoint.s_addr == node->endpoint.s_addr ||
 		    memcmp(other->tunnel_key, own->tunnel_key, KEY_BYTES) == 0)
 			return "an endpoint and a tunnel-key that no other node has";
 	}
@@ -190,6 +190,12 @@ static void resolve(struct parser *parser)
 	const struct network_settings *settings = network_settings(cluster);
 
 	if (!settings->wireguard) {
+		for (size_t i = 0; i < cluster->node_count; i++)
+			if (cluster->node[i].endpoint.s_addr)
+				config_report_add(
+					parser->report, parser->file,
+					parser->entry_line[SECTION_NODE][i],
+					"found an endpoint, expected network = wireguard too");
 		if (settings->operator_from.count || settings->sites_may_reach.count)
 			config_report_add(
 				parser->report, parser->file, 0,
@@ -232,6 +238,15 @@ static bool read_interface(struct expansion *e)
 	return variable_add(e, node->card_count ? card_name(0) : "eth0");
 }
 
+/* An endpoint may be behind NAT. */
+static bool read_gossip_address(struct expansion *e)
+{
+	return variable_add(
+		e, e->self->endpoint.s_addr
+			   ? "0.0.0.0"
+			   : arena_printf(e->arena, "%s", inet_ntoa(e->self->address.address)));
+}
+
 static bool read_services(struct expansion *e)
 {
 	const struct network_node *node = network_node(e->cluster, e->self);
@@ -253,8 +268,7 @@ static bool read_health(struct expansion *e)
 static bool read_endpoints(struct expansion *e)
 {
 	for (size_t i = 0; i < e->cluster->node_count; i++) {
-		const struct in_addr endpoint =
-			network_node(e->cluster, &e->cluster->node[i])->endpoint;
+		const struct in_addr endpoint = e->cluster->node[i].endpoint;
 		if (endpoint.s_addr &&
 		    !variable_add(e, arena_printf(e->arena, "%s", inet_ntoa(endpoint))))
 			return false;
@@ -297,6 +311,7 @@ static bool read_site_users(struct expansion *e)
 
 static const struct variable variables[] = {
 	{"interface", OF_NODE, FORM_VALUE, .read = read_interface},
+	{"gossip-address", OF_NODE, FORM_VALUE, .read = read_gossip_address},
 	{"network-services", OF_NODE, FORM_LIST, .read = read_services},
 	{"health-port", OF_CLUSTER, FORM_LIST, .read = read_health},
 	{"tunnel", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "tunnel"},

@@ -7,6 +7,9 @@
  *
  * wg0 and the socket of cluster0 are in a network namespace of their own. Otherwise any process
  * could send a frame of its choice as a UDP packet.
+ *
+ * Gossip has its own encryption, and stays outside. In the tunnel it would wait behind DRBD, and for
+ * kernel threads of a lower priority.
  */
 #ifndef SUPERVISOR_SERVICES_NETWORK_FEATURE_H
 #define SUPERVISOR_SERVICES_NETWORK_FEATURE_H
@@ -23,7 +26,6 @@
 extern const struct feature network_feature;
 
 struct network_node {
-	struct in_addr endpoint; /* 0: none */
 	uint8_t tunnel_key[KEY_BYTES];
 	size_t card_count;
 	struct card card[CARDS_MAX];
@@ -43,6 +45,7 @@ static inline struct network_settings *network_settings(const struct cluster *cl
 
 const struct network_node *network_node(const struct cluster *cluster,
 					const struct cluster_node *node);
+struct in_addr network_of(struct in_addr address, uint8_t length);
 /* Whether a service address is outside the tunnel, on the first card. */
 bool network_is_public(const struct cluster *cluster, const struct cluster_address *address);
 bool network_admits_operator(const struct cluster *cluster, struct in_addr address);

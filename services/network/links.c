@@ -5,7 +5,9 @@
 #include "services/network/feature.h"
 #include "src/kernel/namespace.h"
 
-#define CREATE (NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL)
+#define CREATE	       (NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL)
+#define WINDOW_BYTES   (256 << 10) /* 2 Gbit/s at a round trip of 1 ms */
+#define WINDOW_PACKETS 192
 
 static void begin_link(struct netlink_request *request, uint16_t flags, int index)
 {
@@ -100,5 +102,28 @@ int link_set_flooding(struct netlink *netlink, int index, struct in_addr peer, b
 		      sizeof(header));
 	netlink_put(&request, NDA_LLADDR, unknown, sizeof(unknown));
 	netlink_put_u32(&request, NDA_DST, peer.s_addr);
+	return netlink_exchange(netlink, &request, NULL, NULL);
+}
+
+int link_limit_windows(struct netlink *netlink, int index, const struct ipv4_prefix *own)
+{
+	const struct rtmsg header = {.rtm_family = AF_INET,
+				     .rtm_dst_len = own->length,
+				     .rtm_table = RT_TABLE_MAIN,
+				     .rtm_protocol = RTPROT_STATIC,
+				     .rtm_scope = RT_SCOPE_LINK,
+				     .rtm_type = RTN_UNICAST};
+	struct netlink_request request;
+
+	netlink_begin(&request, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, &header,
+		      sizeof(header));
+	netlink_put_u32(&request, RTA_DST, network_of(own->address, own->length).s_addr);
+	netlink_put_u32(&request, RTA_PREFSRC, own->address.s_addr);
+	netlink_put_u32(&request, RTA_OIF, (uint32_t)index);
+	const size_t metrics = netlink_nest_begin(&request, RTA_METRICS);
+	netlink_put_u32(&request, RTAX_LOCK, 1U << RTAX_CWND);
+	netlink_put_u32(&request, RTAX_CWND, WINDOW_PACKETS);
+	netlink_put_u32(&request, RTAX_WINDOW, WINDOW_BYTES);
+	netlink_nest_end(&request, metrics);
 	return netlink_exchange(netlink, &request, NULL, NULL);
 }

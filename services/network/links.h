@@ -14,5 +14,8 @@ int link_create_wireguard(struct netlink *netlink, int target);
 int link_create_vxlan(struct netlink *netlink, int target, struct in_addr own);
 /* Whether the VXLAN sends its broadcasts to that peer. */
 int link_set_flooding(struct netlink *netlink, int index, struct in_addr peer, bool on);
+/* Limits what each TCP connection of the tunnel has under way, in both directions. WireGuard has one
+ * queue, in which locks and queries would otherwise wait behind megabytes of DRBD or NFS. */
+int link_limit_windows(struct netlink *netlink, int index, const struct ipv4_prefix *own);
 
 #endif

@@ -2,7 +2,7 @@
  * What the probes say about the paths to the other nodes. Pure.
  *
  * Each round sends a small and a full-size packet to each peer. With a wrong MTU only the small
- * ones arrive: gossip works, while NFS and DRBD hang.
+ * ones arrive, and with a blocked port none. Gossip works in both cases, while NFS and DRBD hang.
  */
 #ifndef SUPERVISOR_SERVICES_NETWORK_PATHS_H
 #define SUPERVISOR_SERVICES_NETWORK_PATHS_H
@@ -11,19 +11,21 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PATH_MTU_MIN 1280
-#define PATH_MTU_MAX 9000
-#define PATH_ROUNDS  5 /* in a row, so that ordinary loss decides nothing */
+#define PATH_MTU_MIN	    1280
+#define PATH_MTU_MAX	    9000
+#define PATH_ROUNDS	    5  /* in a row, so that ordinary loss decides nothing */
+#define PATH_BLOCKED_ROUNDS 30 /* time for several handshakes */
 
 struct path {
-	bool small, full;	     /* acknowledged in this round */
-	bool confirmed;		     /* a full-size packet has passed */
-	unsigned silent, only_small; /* rounds */
+	bool small, full;		      /* acknowledged in this round */
+	bool alive;			      /* by gossip; needed only while the peer is silent */
+	bool confirmed;			      /* a full-size packet has passed */
+	unsigned silent, only_small, blocked; /* rounds */
 };
 
 enum paths_verdict {
 	PATHS_UNKNOWN,
-	PATHS_GOOD,   /* most peers that respond get full-size packets, or none responds */
+	PATHS_GOOD,   /* most live peers get full-size packets, or there is none */
 	PATHS_BROKEN, /* most do not, even at the smallest MTU */
 };
 

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -13,6 +14,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/random.h"
+#include "src/cli/client.h"
 
 #define ROUND_MS	1000
 #define FIRST_ROUNDS_MS 250  /* until the tunnel is ready */
@@ -42,10 +44,9 @@ static uint32_t route_mtu(const struct worker_context *context)
 	uint32_t least = cluster->node_count == 1 ? PATH_MTU_MIN : 0;
 
 	for (size_t i = 0; i < cluster->node_count; i++) {
-		const struct sockaddr_in to = {
-			.sin_family = AF_INET,
-			.sin_port = htons(network_settings(cluster)->port),
-			.sin_addr = network_node(cluster, &cluster->node[i])->endpoint};
+		const struct sockaddr_in to = {.sin_family = AF_INET,
+					       .sin_port = htons(network_settings(cluster)->port),
+					       .sin_addr = cluster->node[i].endpoint};
 		const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 		uint32_t mtu = 0;
 		if (fd < 0)
@@ -111,15 +112,41 @@ static void begin_round(struct tunnel *tunnel)
 {
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++) {
 		const struct cluster_node *peer = tunnel->wireguard.peer[i];
+		const struct path *path = &tunnel->path[i];
 		/* Also by rounds: the time may have passed while this machine was paused. */
-		if (tunnel->path[i].silent >= RESET_MS / ROUND_MS &&
-		    loop_now_ms() >= tunnel->reset_ms[i]) {
+		if (path->silent >= RESET_MS / ROUND_MS && loop_now_ms() >= tunnel->reset_ms[i]) {
 			wireguard_reset_peer(tunnel->context.cluster, peer);
 			tunnel->reset_ms[i] = next_reset_ms();
 		}
 		send_probe(tunnel, peer->address.address, false, full_bytes(tunnel));
-		send_probe(tunnel, peer->address.address, false, sizeof(struct probe));
+		if (!path->confirmed || path->silent || path->only_small)
+			send_probe(tunnel, peer->address.address, false, sizeof(struct probe));
 	}
+}
+
+static void hear_member(void *owner, const struct control_record *record)
+{
+	const struct control_member *member = &record->member;
+	struct tunnel *tunnel = owner;
+
+	for (size_t i = 0;
+	     record->type == CONTROL_MEMBER_RECORD && i < tunnel->wireguard.peer_count; i++)
+		if (strcmp(member->view.name, tunnel->wireguard.peer[i]->name) == 0)
+			tunnel->path[i].alive =
+				!member->stale && (member->view.said.state == MEMBER_ALIVE ||
+						   member->view.said.state == MEMBER_SUSPECT);
+}
+
+static void ask_gossip(struct tunnel *tunnel)
+{
+	const char *run = getenv("SUPERVISOR_RUN");
+	bool silence = false;
+
+	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++)
+		silence |= tunnel->path[i].silent > 1;
+	if (run && silence)
+		client_ask(run, &(struct control_request){.verb = CONTROL_MEMBERS}, ROUND_MS,
+			   hear_member, tunnel);
 }
 
 static void end_round(struct tunnel *tunnel)
@@ -134,9 +161,10 @@ static void end_round(struct tunnel *tunnel)
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++)
 		if (path_is_broken(&tunnel->path[i]))
 			snprintf(alarm, sizeof(alarm),
-				 "tunnel: small packets reach %s, but those of %u bytes do not. "
-				 "Ask the provider",
-				 tunnel->wireguard.peer[i]->name, tunnel->mtu);
+				 "tunnel: %s packets reach %s. Check the provider's firewall and "
+				 "MTU",
+				 tunnel->path[i].blocked ? "no" : "only small",
+				 tunnel->wireguard.peer[i]->name);
 	if (strcmp(alarm, tunnel->alarm) != 0)
 		worker_alarm(alarm, false);
 	memcpy(tunnel->alarm, alarm, sizeof(alarm));
@@ -177,6 +205,7 @@ static bool await_responses(struct tunnel *tunnel)
 		if (order == WORKER_RELOAD && worker_reload(&tunnel->context))
 			set_peers(tunnel);
 	}
+	ask_gossip(tunnel);
 	return true;
 }
 

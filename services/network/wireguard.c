@@ -71,7 +71,7 @@ static struct peer_words words_of(const struct cluster *cluster, const struct cl
 	struct peer_words words;
 
 	x25519_text(node->tunnel_key, words.key);
-	snprintf(words.endpoint, sizeof(words.endpoint), "%s:%u", inet_ntoa(node->endpoint),
+	snprintf(words.endpoint, sizeof(words.endpoint), "%s:%u", inet_ntoa(peer->endpoint),
 		 network_settings(cluster)->port);
 	inet_ntop(AF_INET, &peer->address.address, words.address, sizeof(words.address));
 	return words;

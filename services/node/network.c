@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/network/feature.h"
+#include "services/network/links.h"
 #include "services/node/feature.h"
 #include "src/base/log.h"
 #include "src/kernel/kernel_file.h"
@@ -119,6 +121,9 @@ static int up(const struct worker_context *context, const char *interface)
 		log_warn("default route through the gateway");
 		goto out;
 	}
+	if (network_settings(context->cluster)->wireguard &&
+	    link_limit_windows(&netlink, link.index, &self->address) < 0)
+		log_warn("limit the TCP windows of %s", interface);
 	log_info("%s has %s/%u", interface, text, self->address.length);
 	result = 0;
 out:

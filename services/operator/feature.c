@@ -141,9 +141,8 @@ static const char *allowed_sources(struct arena *arena, const struct cluster *cl
 					       inet_ntoa(cluster->node[i].address.address));
 	for (size_t i = 0;
 	     pattern && network_settings(cluster)->wireguard && i < cluster->node_count; i++)
-		pattern =
-			arena_printf(arena, "%s,!%s", pattern,
-				     inet_ntoa(network_node(cluster, &cluster->node[i])->endpoint));
+		pattern = arena_printf(arena, "%s,!%s", pattern,
+				       inet_ntoa(cluster->node[i].endpoint));
 	return pattern;
 }
 

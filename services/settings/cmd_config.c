@@ -25,9 +25,8 @@ static void print_json(const struct cluster *cluster, const char *text)
 		json_string(&first, "name", node->name);
 		json_string(&first, "role", node->role);
 		json_string(&first, "address", inet_ntoa(node->address.address));
-		const struct in_addr endpoint = network_node(cluster, node)->endpoint;
-		if (endpoint.s_addr)
-			json_string(&first, "endpoint", inet_ntoa(endpoint));
+		if (node->endpoint.s_addr)
+			json_string(&first, "endpoint", inet_ntoa(node->endpoint));
 		json_bool(&first, "votes", node->voter);
 		json_bool(&first, "operates", node->operates);
 		json_close(&first, '}');

@@ -83,6 +83,7 @@ struct setup_node {
 	char role[GOSSIP_NAME_BYTES];
 	uint8_t key[GOSSIP_KEYS_MAX][GOSSIP_KEY_BYTES]; /* public; unused ones are 0 */
 	uint32_t address;				/* IPv4, network byte order */
+	uint32_t endpoint;				/* its packets use this instead; 0: none */
 	uint16_t port;					/* host byte order */
 	uint8_t key_count;				/* 0: nobody is believed to be it */
 	uint8_t voter;	  /* 1: it votes; the voters' order is that of the nodes */
@@ -306,7 +307,7 @@ struct cluster_state {
 };
 
 _Static_assert(sizeof(struct setup_lease) == 72, "no padding");
-_Static_assert(sizeof(struct setup_node) == 140, "no padding");
+_Static_assert(sizeof(struct setup_node) == 144, "no padding");
 _Static_assert(offsetof(struct cluster_setup, node) == 1436, "no padding");
 _Static_assert(sizeof(struct node_state) == 224, "no padding");
 _Static_assert(offsetof(struct member_said, boot_id) == 32, "no padding");

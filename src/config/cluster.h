@@ -25,6 +25,7 @@ struct cluster_node {
 	char name[NAME_BYTES];
 	char role[NAME_BYTES]; /* also the name of its default profile */
 	struct ipv4_prefix address;
+	struct in_addr endpoint;	  /* outside the tunnel, where gossip runs; 0: no tunnel */
 	uint8_t key[KEYS_MAX][KEY_BYTES]; /* public */
 	char tags[TAGS_BYTES];		  /* K=V words, single blanks between; "" none */
 	size_t key_count;		  /* 0: `key = none`: no node takes its packets */

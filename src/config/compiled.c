@@ -260,6 +260,7 @@ static const struct codec_layout node = LAYOUT(
 	CHARS(role),
 	BYTES(address.address),
 	UP_TO(address.length, 32),
+	BYTES(endpoint),
 	BYTES(key),
 	CHARS(tags),
 	UP_TO(key_count, KEYS_MAX),

@@ -165,7 +165,7 @@ static void configure_peer(struct table *t, uint16_t index)
 	peer->node = node;
 	peer->address = (struct sockaddr_in){
 		.sin_family = AF_INET,
-		.sin_addr.s_addr = node->address,
+		.sin_addr.s_addr = node->endpoint ? node->endpoint : node->address,
 		.sin_port = htons(node->port),
 	};
 	for (uint16_t i = 0; i < index; i++) {

@@ -113,6 +113,7 @@ static void make_node(struct setup_node *out, const struct cluster *cluster,
 {
 	*out = (struct setup_node){
 		.address = node->address.address.s_addr,
+		.endpoint = node->endpoint.s_addr,
 		.port = cluster->gossip_port,
 		.key_count = (uint8_t)node->key_count,
 		.voter = node->voter,

@@ -190,7 +190,7 @@ class Cluster:
         """The cluster file, as the node's supervising process shows it."""
         node.setup += 1
         lease = struct.pack("=32s32sHHI", b"address", b"test", 0, 0, 0) if self.leases else b""
-        nodes = [struct.pack("=32s32s64s4sHBBBB2x", other.name.encode(), b"test", b"".join(other.publics), socket.inet_aton(other.address),
+        nodes = [struct.pack("=32s32s64s4s4xHBBBB2x", other.name.encode(), b"test", b"".join(other.publics), socket.inet_aton(other.address),
                              other.port, len(other.publics), self.leases, 0, other.operates) for other in self.nodes]
         return struct.pack("=IHHQQHHBB2x32s32s128s", MAGIC, SETUP, 0, node.setup, node.boot, node.index, len(self.nodes), self.leases,
                            len(node.tags), b"testing", secret or node.secret, node.tags) + \

@@ -135,10 +135,11 @@ def test_joined_nodes_meet_in_the_tunnel_and_find_the_mtu(pair):
         assert health.recv(100).startswith(b"HTTP/1.1 503"), "it has no php node"
 
 
-def test_a_tunnel_that_passes_only_small_packets_is_not_ready_and_says_so(pair):
+@pytest.mark.parametrize("dropped, alarm", [("ip length > 1000", "only small packets"), ("udp dport 7948", "no packets")])
+def test_a_broken_tunnel_is_not_ready_and_says_so(pair, dropped, alarm):
     node = pair[0]
-    node.cloud.drop("ip length > 1000")
-    wait_for("the alarm", lambda: (tunnel := node.tunnel())["state"] == "starting" and "small packets reach web12" in tunnel["alarm"])
+    node.cloud.drop(dropped)
+    wait_for("the alarm", lambda: (tunnel := node.tunnel())["state"] == "starting" and f"{alarm} reach web12" in tunnel["alarm"])
     node.cloud.drop()
     wait_for("its end", lambda: (tunnel := node.tunnel())["state"] == "ready" and not tunnel["alarm"])
 
@@ -152,6 +153,7 @@ def test_a_node_returns_with_its_clock_set_back_and_one_copy_of_its_settings_tor
     node.server.more += ["-rtc", "base=2024-01-01"]
     node.reset(SETTINGS_AT + 600)
     wait_for("the other node", lambda: node.sees(other), BOOT_S)
+    wait_for("responses to its probes", lambda: "MTU 1450" in node.tunnel()["why"])
     assert node.do("machine secrets") == "mail-password = kept-on-disk\n"
 
 

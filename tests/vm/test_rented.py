@@ -163,7 +163,7 @@ def test_the_provider_sees_no_file_content_and_no_sql(hosting):
         while writer.is_alive():
             if {(packet := capture.recv(1 << 16))[12:16], packet[16:20]} <= nodes:
                 between.append(packet)
-    assert {(packet[9], int.from_bytes(packet[22:24])) for packet in between} == {(socket.IPPROTO_UDP, 7948)}
+    assert {(packet[9], int.from_bytes(packet[22:24])) for packet in between} == {(socket.IPPROTO_UDP, 7946), (socket.IPPROTO_UDP, 7948)}
     assert not any(SECRET.encode() in packet for packet in between)
 
 
