@@ -9,7 +9,7 @@ from images import Image
 MIB = 1 << 20
 MEMORY_MIB = {"data": 1024, "php": 1024, "web": 512}
 FIRMWARE_SHARE = 0.1  # of the memory that a provider sells, the kernel may see so much less
-DATA_MIB = {"data": 1024, "php": 512, "web": 0}
+DATA_MIB = {"data": 512, "php": 512, "web": 0}
 
 Disk = dict[str, Any]
 # Of `supervisor machine --json`, for health.fits().

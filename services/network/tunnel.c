@@ -17,8 +17,9 @@
 #include "src/cli/client.h"
 
 #define ROUND_MS	1000
-#define FIRST_ROUNDS_MS 250  /* until the tunnel is ready */
-#define RESET_MS	4000 /* longer than a provider's pause */
+#define FIRST_ROUNDS_MS 250   /* until the tunnel is ready */
+#define QUIET_ROUNDS	5     /* between two probes of a good path */
+#define RESET_MS	10000 /* between two resets of a peer */
 #define UDP_OVERHEAD	28
 
 /* Nodes of neighbouring releases depend on this format. A request is padded to its size. */
@@ -31,7 +32,7 @@ struct tunnel {
 	struct wireguard wireguard;
 	struct path path[CLUSTER_NODES_MAX];
 	uint64_t reset_ms[CLUSTER_NODES_MAX];
-	uint32_t mtu;
+	uint32_t mtu, rounds;
 	int probes, signals;
 	bool ready;
 	char alarm[256];
@@ -102,24 +103,28 @@ static void receive_probe(struct tunnel *tunnel)
 		tunnel->path[i].small |= probe.is_response && ntohs(probe.bytes) == sizeof(probe);
 		tunnel->path[i].full |=
 			probe.is_response && ntohs(probe.bytes) >= full_bytes(tunnel);
-		tunnel->reset_ms[i] = next_reset_ms();
 	}
 }
 
 /* WireGuard refuses the handshakes of a peer whose clock went back, and starts its own only after
- * 15 s. A silent peer is therefore reset. */
+ * 15 s. A peer that only gossip hears is therefore reset. */
 static void begin_round(struct tunnel *tunnel)
 {
+	tunnel->rounds++;
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++) {
 		const struct cluster_node *peer = tunnel->wireguard.peer[i];
-		const struct path *path = &tunnel->path[i];
-		/* Also by rounds: the time may have passed while this machine was paused. */
-		if (path->silent >= RESET_MS / ROUND_MS && loop_now_ms() >= tunnel->reset_ms[i]) {
+		struct path *path = &tunnel->path[i];
+		const bool good = path->confirmed && !path->silent && !path->only_small;
+		path->full = good && (tunnel->rounds + i) % QUIET_ROUNDS != 0;
+		if (path->full)
+			continue;
+		if (path->silent >= PATH_ROUNDS && path->blocked >= 2 &&
+		    loop_now_ms() >= tunnel->reset_ms[i]) {
 			wireguard_reset_peer(tunnel->context.cluster, peer);
 			tunnel->reset_ms[i] = next_reset_ms();
 		}
 		send_probe(tunnel, peer->address.address, false, full_bytes(tunnel));
-		if (!path->confirmed || path->silent || path->only_small)
+		if (!good)
 			send_probe(tunnel, peer->address.address, false, sizeof(struct probe));
 	}
 }

@@ -101,8 +101,8 @@ def disk(name, mib, content):
 
 def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_names(client):
     machine, image = client.machine.Machine("data1", "data", "x"), types.SimpleNamespace(memory_mib=0, disk_mib=2065)
-    disks = [disk("sda", 3000, "other"), disk("sdb", 3000, "other"), disk("sdc", 3000, "empty")]
-    assert "found 3000 MiB on sda" in refusal(client, client.machine.choose_disks, machine, {"memory_mib": 1000, "disks": disks[:2]}, "sda", image)
+    disks = [disk("sda", 2500, "other"), disk("sdb", 2500, "other"), disk("sdc", 2500, "empty")]
+    assert "found 2500 MiB on sda" in refusal(client, client.machine.choose_disks, machine, {"memory_mib": 1000, "disks": disks[:2]}, "sda", image)
     client.machine.choose_disks(machine, {"memory_mib": 1000, "disks": disks}, "sda", image)
     swapped = [one | {"name": name} for one, name in zip(disks, ("sdc", "sda", "sdb"))]
     assert client.machine.recognise(machine, machine.system_disk, swapped, "system") == "sdc"

@@ -77,7 +77,7 @@ class Server:
         self.process = self.thread = None
         self.off, self.lock = threading.Event(), threading.Lock()
         run("cp", "--sparse=always", disk, self.disks[0])
-        for path, mib in zip(self.disks, (3200, 1137)):  # the same room for data on either
+        for path, mib in zip(self.disks, (2600, 537)):  # the same room for data on either
             run("truncate", "-s", f"{mib}M", path)
 
     def is_stock(self):

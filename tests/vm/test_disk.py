@@ -116,7 +116,7 @@ def test_a_new_node_makes_its_own_key_and_obeys_only_the_key_of_its_seed(pair):
         assert "resets this machine after 30 s" in node.server.said()
         assert b"Permission denied" in node.ssh("machine", key="stranger").stderr
     pair[0].do("machine erase vda")
-    assert pair[0].facts()["disks"][0]["data_bytes"] == 1135 << 20
+    assert pair[0].facts()["disks"][0]["data_bytes"] == 535 << 20
 
 
 def test_joined_nodes_meet_in_the_tunnel_and_find_the_mtu(pair):
