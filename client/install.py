@@ -201,7 +201,7 @@ class Installation:
                 transport.call(node, ["machine", "join", machine.name], invitation(text, secrets.get(machine.role, "")))
             machine.joined = True
             self._record()
-            with contextlib.suppress(Unreachable):
+            with contextlib.suppress(ClientError):  # a node that shuts down may not respond
                 if waiting.ask(transport, node, "machine")["unjoined"]:
                     say(f"{machine.name}: booting")
                     transport.call(node, ["reboot"])

@@ -17,7 +17,7 @@ from command import Command
 from dialog import confirm, say
 from install import INSTALLER_ROLE, Installation, with_trial_keys
 from machine import MIB, Machine
-from transport import Transport, Unreachable
+from transport import Transport
 
 BALANCER_S = 60
 
@@ -107,7 +107,7 @@ def remove(transport: Transport, command: Command, node: Node) -> str:
     confirm(command, f"{node.name} will be drained, powered off and removed from the cluster.")
     if is_alive(transport, data_node, node.name):
         drain(transport, node, balancer_seconds(command, summary))
-        with contextlib.suppress(Unreachable):
+        with contextlib.suppress(ClientError):  # a node that shuts down may not respond
             transport.call(node, ["poweroff"])
 
     def require_gone() -> None:

@@ -16,7 +16,7 @@ from clusters import ClientError, Node, UsageError
 from command import Command
 from dialog import confirm, say
 from status import table
-from transport import Transport, Unreachable
+from transport import Transport
 
 TRIAL_S = 600
 RECORD = "upgrade.json"  # each node's image before the last upgrade, and that upgrade's
@@ -66,7 +66,7 @@ def boot_trial(transport: Transport, node: Node, slot: str, trial_s: int, pause_
             transport.capture(node, ["undrain"])
         raise
     say(f"{node.name}: booting slot {slot}")
-    with contextlib.suppress(Unreachable):
+    with contextlib.suppress(ClientError):  # a node that shuts down may not respond
         transport.call(node, ["reboot"])
     transport.disconnect(node)
 

@@ -11,7 +11,7 @@ from machine import FACTS
 from transport import Transport
 
 BOOT_S = 900
-LOOK_S = 3
+LOOK_S = 5
 REPORT_S = 60
 
 Result = TypeVar("Result")
