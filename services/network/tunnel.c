@@ -120,6 +120,7 @@ static void begin_round(struct tunnel *tunnel)
 			continue;
 		if (path->silent >= PATH_ROUNDS && path->blocked >= 2 &&
 		    loop_now_ms() >= tunnel->reset_ms[i]) {
+			log_info("%s is alive, but silent in the tunnel: reconnecting", peer->name);
 			wireguard_reset_peer(tunnel->context.cluster, peer);
 			tunnel->reset_ms[i] = next_reset_ms();
 		}
