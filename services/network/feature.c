@@ -226,8 +226,11 @@ static bool has_role(const struct expansion *e, const char *role)
 	return strcmp(e->self->role, role) == 0;
 }
 
+/* The service `network` compiles without a cluster file too. */
 static bool read_interface(struct expansion *e)
 {
+	if (!e->self)
+		return variable_add(e, "eth0");
 	const struct network_node *node = network_node(e->cluster, e->self);
 
 	if (network_settings(e->cluster)->wireguard)
@@ -249,13 +252,15 @@ static bool read_gossip_address(struct expansion *e)
 
 static bool read_services(struct expansion *e)
 {
+	if (!e->self)
+		return true;
 	const struct network_node *node = network_node(e->cluster, e->self);
 	bool good = !node->card_count || variable_add(e, "cards");
 
 	for (size_t i = 0; good && i < node->card_count; i++)
 		good = !node->card[i].dhcp ||
 		       variable_add(e, arena_printf(e->arena, "dhcp@%s", card_name(i)));
-	return good;
+	return good && (!network_settings(e->cluster)->wireguard || variable_add(e, "tunnel"));
 }
 
 static bool read_health(struct expansion *e)
@@ -310,11 +315,10 @@ static bool read_site_users(struct expansion *e)
 }
 
 static const struct variable variables[] = {
-	{"interface", OF_NODE, FORM_VALUE, .read = read_interface},
+	{"interface", OF_ANYBODY, FORM_VALUE, .read = read_interface},
 	{"gossip-address", OF_NODE, FORM_VALUE, .read = read_gossip_address},
-	{"network-services", OF_NODE, FORM_LIST, .read = read_services},
+	{"network-services", OF_ANYBODY, FORM_LIST, .read = read_services},
 	{"health-port", OF_CLUSTER, FORM_LIST, .read = read_health},
-	{"tunnel", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "tunnel"},
 	{"tunnel-port", OF_CLUSTER, FORM_PORT, .at = AT(port)},
 	{"firewall", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "firewall"},
 	{"firewall.endpoints", OF_CLUSTER, FORM_LIST, .read = read_endpoints},
