@@ -1,4 +1,4 @@
-/* supervisor machine …: the steps of `cluster create`, `cluster upgrade` and `node`, on the node. */
+/* supervisor machine …: the steps of `cluster create`, `cluster upgrade` and `node`. */
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>

@@ -14,7 +14,7 @@
 
 #define IMAGE_ID_BYTES 256
 
-/* The value of supervisor.NAME= on the kernel's command line; "": none. Valid until the next call. */
+/* supervisor.NAME= on the kernel's command line; "": none. Valid until the next call. */
 const char *boot_parameter(const char *name);
 /* 0: this machine was not booted from a slot. */
 char slot_running(void);
