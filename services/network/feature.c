@@ -70,6 +70,7 @@ int network_find_link(struct netlink *netlink, const struct cluster *cluster,
 
 void network_tunnel_secret(const uint8_t node_secret[KEY_BYTES], uint8_t secret[KEY_BYTES])
 {
+	/* Not a typo: a context has eight bytes. */
 	crypto_kdf_derive_from_key(secret, KEY_BYTES, 1, "wiregard", node_secret);
 }
 

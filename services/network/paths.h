@@ -1,7 +1,7 @@
 /*
  * What the probes say about the paths to the other nodes. Pure.
  *
- * Each round sends a small and a full-size packet to each peer. With a wrong MTU only the small
+ * Peers get full-size probes, and small ones too when those are lost. With a wrong MTU only small
  * ones arrive, and with a blocked port none. Gossip works in both cases, while NFS and DRBD hang.
  */
 #ifndef SUPERVISOR_SERVICES_NETWORK_PATHS_H

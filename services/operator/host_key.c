@@ -118,6 +118,7 @@ int cmd_host_key(int argc, char **argv)
 	worker_load_identity(&identity);
 	snprintf(line, sizeof(line), "%s %s", identity.name,
 		 operator_host_key(identity.secret_key, text));
+	explicit_bzero(&identity, sizeof(identity));
 	answer_line(line);
 	return EXIT_FINE;
 }
@@ -135,6 +136,7 @@ int operator_host_key_worker(int argc, char **argv)
 	}
 	worker_load_identity(&identity);
 	derive(&key, identity.secret_key);
+	explicit_bzero(&identity, sizeof(identity));
 	put_private(&blob, &key);
 	snprintf(pem, sizeof(pem), PEM_LINE("BEGIN") "%s\n" PEM_LINE("END"), base64(&blob, text));
 	if (replace_file(AT_FDCWD, argv[1], pem, strlen(pem),

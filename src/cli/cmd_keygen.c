@@ -11,8 +11,6 @@
 #include "src/cli/client.h"
 #include "src/config/cluster.h"
 
-#define KEY_TEXT_BYTES sodium_base64_ENCODED_LEN(KEY_BYTES, sodium_base64_VARIANT_ORIGINAL)
-
 int cmd_keygen(int argc, char **argv)
 {
 	struct client_options options;
@@ -25,14 +23,12 @@ int cmd_keygen(int argc, char **argv)
 
 	_Static_assert(KEY_BYTES == X25519_BYTES, "keys are X25519 keys");
 	uint8_t public_key[KEY_BYTES], secret_key[KEY_BYTES];
-	char public_text[KEY_TEXT_BYTES], secret_text[KEY_TEXT_BYTES];
+	char public_text[X25519_TEXT_BYTES], secret_text[X25519_TEXT_BYTES];
 	randombytes_buf(secret_key, sizeof(secret_key));
 	if (x25519_public(public_key, secret_key) < 0)
 		fatalx("keygen: no public key for what the random source gave");
-	sodium_bin2base64(public_text, sizeof(public_text), public_key, sizeof(public_key),
-			  sodium_base64_VARIANT_ORIGINAL);
-	sodium_bin2base64(secret_text, sizeof(secret_text), secret_key, sizeof(secret_key),
-			  sodium_base64_VARIANT_ORIGINAL);
+	x25519_text(public_key, public_text);
+	x25519_text(secret_key, secret_text);
 	if (options.json) {
 		json_open(&first, NULL, '{');
 		json_string(&first, "secret-key", secret_text);
