@@ -3,11 +3,22 @@
 import os
 import subprocess
 
+HEADER, TRAILER = 110, b"TRAILER!!!\0"
+
+
+def end_of_first(data):
+    """By the headers, because a file may contain the trailer's name: our program does."""
+    at = 0
+    while not data.startswith(TRAILER, at + HEADER):
+        size, name = (int(data[at + field:at + field + 8], 16) for field in (54, 94))
+        at += (HEADER + name + 3 & ~3) + (size + 3 & ~3)
+    return at + HEADER + len(TRAILER)
+
 
 def archives(initrd):
     """The cpio archives of an initrd: all but what is packed, and what is, if anything."""
     data = subprocess.run(["zstd", "-dcqf", initrd], capture_output=True, check=True).stdout
-    end = data.index(b"TRAILER!!!\0") + 11
+    end = end_of_first(data)
     rest = data[end:].lstrip(b"\0")
     return [data[:end] + bytes(-end % 512), rest] if rest else [data[:end] + bytes(-end % 512)]
 
