@@ -229,6 +229,13 @@ struct lease_config {
 };
 
 void lease_init(struct leases *leases, const struct lease_config *config, uint64_t now_ms);
+/*
+ * Right after lease_init() for another table of nodes or leases, with the same life, voters and
+ * timers: the voter keeps its grants, and so need not be silent. `place` has the new number of each
+ * node of `before`; `origin` has the old number of each lease. Both have LEASE_NONE for none.
+ */
+void lease_keep_grants(struct leases *leases, const struct leases *before, const uint16_t *place,
+		       const uint16_t *origin);
 /* Appends to nothing: sets *actions. */
 void lease_step(struct leases *leases, const struct lease_event *event, uint64_t now_ms,
 		struct lease_actions *actions);

@@ -16,6 +16,30 @@ bool vote_here(const struct leases *l)
 	return false;
 }
 
+static uint16_t renumbered(const uint16_t *place, uint16_t member)
+{
+	return member == LEASE_NONE ? LEASE_NONE : place[member];
+}
+
+/* A grant to nobody refuses everybody until it ends. A removed node may still act as the holder,
+ * and a new lease may have been removed a moment ago. */
+void lease_keep_grants(struct leases *leases, const struct leases *before, const uint16_t *place,
+		       const uint16_t *origin)
+{
+	for (size_t i = 0; i < leases->count; i++) {
+		struct lease_grant *grant = &leases->lease[i].grant;
+		if (origin[i] == LEASE_NONE) {
+			grant->until_ms = leases->silent_until_ms;
+			continue;
+		}
+		*grant = before->lease[origin[i]].grant;
+		grant->to = renumbered(place, grant->to);
+		grant->heir = renumbered(place, grant->heir);
+		grant->released = renumbered(place, grant->released);
+	}
+	leases->silent_until_ms = before->silent_until_ms;
+}
+
 static void refuse(struct lease_pass *p, size_t i, uint16_t to, uint64_t stamp, uint16_t about,
 		   uint64_t until_ms)
 {

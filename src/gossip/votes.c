@@ -386,6 +386,33 @@ static void begin_leases(const struct made_of *made, uint64_t now)
 	lease_init(&votes.leases, &config, step_ms(now));
 }
 
+static uint16_t index_of(uint64_t wanted, const uint64_t *id, uint16_t count)
+{
+	for (uint16_t i = 0; i < count; i++)
+		if (id[i] == wanted)
+			return i;
+	return LEASE_NONE;
+}
+
+/* All voters get a new cluster file at once. If they fell silent, every lease would end. */
+static void renumber_leases(const struct made_of *made, const struct made_of *old, uint64_t now)
+{
+	static struct leases before;
+	uint16_t place[GOSSIP_NODES_MAX], origin[LEASES_MAX];
+
+	before = votes.leases;
+	begin_leases(made, now);
+	/* The hash covers the length of a grant. */
+	if (made->boot_id != old->boot_id || made->voters_hash != old->voters_hash ||
+	    made->node[made->self] != old->node[old->self])
+		return;
+	for (uint16_t i = 0; i < old->node_count; i++)
+		place[i] = index_of(old->node[i], made->node, made->node_count);
+	for (uint16_t i = 0; i < made->lease_count; i++)
+		origin[i] = index_of(made->lease[i], old->lease, old->lease_count);
+	lease_keep_grants(&votes.leases, &before, place, origin);
+}
+
 static void begin_fence(const struct made_of *made, const struct fence_kept *kept, uint64_t now)
 {
 	const struct fence_config config = {
@@ -422,12 +449,15 @@ void votes_configure(const struct table *t, const struct fence_kept *inherited, 
 			kept = votes.fence.kept;
 			inherited = &kept;
 		}
+		if (votes.ready)
+			renumber_leases(&made, &votes.made_of, now);
+		else
+			begin_leases(&made, now);
 		votes.made_of = made;
 		votes.out_count = 0;
 		votes.facts = votes.resumed = 0;
 		votes.node_known = false;
 		memset(votes.held, 0, sizeof(votes.held));
-		begin_leases(&made, now);
 		begin_fence(&made, inherited, now);
 		votes.ready = true;
 	}

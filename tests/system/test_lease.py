@@ -101,6 +101,23 @@ def test_restarted_voters_change_nothing(five):
     assert [run[2] for run in five.runs("web")] == ["web1"]
 
 
+@pytest.mark.parametrize("holder", ["web1", "web2"])
+def test_nodes_and_addresses_come_and_go_and_the_lease_stays(five, holder):
+    """All voters forgot their grants at once, so `node add` restarted every address."""
+    wait_for("the move", lambda: five.holder("web") == holder or five.nodes["data1"].ctl("lease", "move", "web", holder).returncode == 0)
+    five.wait_holder("web", [holder])
+    text, runs = five.cluster_file(), len(five.runs("web"))
+    more = "[address first]\nrole = php\nprefer = php1\naddress = 10.99.251.1/16\n"
+    more += "[node web0]\nrole = web\naddress = 10.99.251.2/16\nkey = none\n[node web1]"
+    for changed in (text.replace("[node web1]", more), text):
+        for node in five.nodes.values():
+            node.supervised.write("cluster.conf", changed)
+            assert node.ctl("reload", "--no-wait").returncode == 0
+        time.sleep(2 * LEASE_S)
+        five.wait_holder("web", [holder])
+        assert len(five.runs("web")) == runs
+
+
 def test_minority_holds_nothing(five):
     for name in ("data1", "data2", "php1"):
         five.kill(name)

@@ -90,6 +90,47 @@ static void a_voters_word(void **state)
 	assert_int_equal(answer(2), LEASE_GRANT);
 }
 
+static void renumber(const uint16_t *place, uint16_t origin, uint64_t now)
+{
+	static struct leases before;
+
+	before = one;
+	start(now);
+	lease_keep_grants(&one, &before, place, &origin);
+}
+
+static bool grants(uint16_t to, uint64_t now)
+{
+	const struct lease_message ask = {
+		.kind = LEASE_ASK, .about = LEASE_NONE, .stamp = now, .voters = HASH};
+
+	event(
+		(struct lease_event){
+			.type = LEASE_RECEIVED, .from = to, .boot_id = 7, .message = &ask},
+		now);
+	return answer(to) == LEASE_GRANT;
+}
+
+static void a_new_cluster_file_neither_ends_nor_forgets_a_grant(void **state)
+{
+	const uint16_t swapped[] = {0, 2, 1, 3}, removed[] = {0, 1, LEASE_NONE, 2};
+
+	(void)state;
+	start(1000);
+	renumber(swapped, 0, 1500);
+	assert_false(grants(1, 1999));
+	assert_true(grants(1, 2000));
+	renumber(swapped, 0, 2100);
+	assert_false(grants(1, 2100));
+	assert_true(grants(2, 2100));
+	renumber(removed, 0, 2200);
+	assert_false(grants(2, 3099));
+	assert_true(grants(2, 3100));
+	renumber(swapped, LEASE_NONE, 3200);
+	assert_false(grants(3, 4199));
+	assert_true(grants(3, 4200));
+}
+
 static void another_life_of_the_same_node(void **state)
 {
 	struct lease_message m = ASK_OF(51);
@@ -586,6 +627,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_voters_word),
+		cmocka_unit_test(a_new_cluster_file_neither_ends_nor_forgets_a_grant),
 		cmocka_unit_test(another_life_of_the_same_node),
 		cmocka_unit_test(packets_that_overtake),
 		cmocka_unit_test(kept_for_the_heir),
