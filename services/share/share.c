@@ -34,6 +34,7 @@
 #include "services/share/feature.h"
 #include "services/share/moved.h"
 #include "services/share/server_probe.h"
+#include "services/share/silence.h"
 #include "services/share/stuck.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -48,7 +49,7 @@
 #define MOUNT_TIMEOUT_MS   15000
 #define UMOUNT_TIMEOUT_MS  4000
 #define UMOUNT_FORCE_MS	   2000
-#define SILENCE_MS	   6000 /* without an answer for that long: worth a line in the log */
+#define SILENCE_MS	   6000 /* without a response: a web node suspends the site */
 #define REPEATED_MS	   200	/* an announcement so soon after another one is the same */
 #define LOG_EVERY_TRIES	   20
 
@@ -256,12 +257,15 @@ static int umount_share(const char *directory)
  * It says so four times within a tenth of a second, lest that gets lost. To follow each would take
  * the processor from the very work that all wait for.
  */
-static void server_announced(struct server_probe *probe, struct in_addr server, uint64_t *last_ms)
+static void server_announced(struct server_probe *probe, struct in_addr server, uint64_t *last_ms,
+			     struct silence *silence)
 {
 	if (loop_now_ms() < *last_ms + REPEATED_MS)
 		return;
 	*last_ms = loop_now_ms();
-	if (moved_cut(server, NFS_PORT) > 0)
+	const bool moved = moved_cut(server, NFS_PORT) > 0;
+	silence_announced(silence, moved, *last_ms);
+	if (moved)
 		log_info("%s has moved: connecting anew", inet_ntoa(server));
 	if (server_probe_ask(probe))
 		log_info("%s is announced: asking anew", inet_ntoa(server));
@@ -311,8 +315,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
 	uint64_t announced_ms = 0;
-	/* The last response, or the first announcement after it: a new server needs its own time. */
-	uint64_t seen_ms = probe->heard_ms;
+	struct silence silence = {.since_ms = probe->heard_ms};
 	const int arp = moved_listen(own);
 
 	while (!stuck) {
@@ -320,7 +323,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			{.fd = signals, .events = POLLIN},
 			{.fd = probe->child > 0 ? probe->answers : -1, .events = POLLIN},
 			{.fd = arp, .events = POLLIN}};
-		const uint64_t quiet_ms = loop_now_ms() - seen_ms;
+		const uint64_t quiet_ms = loop_now_ms() - silence.since_ms;
 		const int left_ms = silent		    ? SERVER_PROBE_INTERVAL_MS
 				    : quiet_ms < SILENCE_MS ? (int)(SILENCE_MS - quiet_ms)
 							    : 0;
@@ -343,7 +346,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 		if (heard < 0)
 			break;
 		if (heard > 0)
-			seen_ms = probe->heard_ms;
+			silence = (struct silence){.since_ms = probe->heard_ms};
 		if (heard > 0 && silent) {
 			log_info("%s: its server answers again", mounted->directory);
 			worker_status("mounted");
@@ -351,11 +354,8 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			silent = false;
 			requests = (struct stuck){0};
 		}
-		if (wait[2].revents != 0 && moved_announced(arp, server)) {
-			if (seen_ms == probe->heard_ms)
-				seen_ms = loop_now_ms();
-			server_announced(probe, server, &announced_ms);
-		}
+		if (wait[2].revents != 0 && moved_announced(arp, server))
+			server_announced(probe, server, &announced_ms, &silence);
 	}
 	if (arp >= 0)
 		close(arp);
