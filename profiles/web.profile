@@ -6,6 +6,8 @@ boot-modules = virtio_pci virtio_net virtio_blk virtio_console virtio-rng button
 boot-modules = virtio_scsi ahci nvme sd_mod
 # A machine whose supervisor hangs, while its kernel still answers for its addresses, is reset by it.
 watchdog = 30s
+# Linux would add four retries to the one that `backends` allows a connection to a php node.
+sysctl = net.ipv4.tcp_syn_linear_timeouts=0
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
 services = log names network clock gossip settings agent %{operator} share@%{shares} backends visitors lighttpd spool ssh-forward@%{ssh} web@%{leases.web} health@%{health-port} memory

@@ -286,6 +286,7 @@ int backends_worker(int argc, char **argv)
 	if (gate.cgroup_fd < 0)
 		log_warn("find the services' cgroup: the web server finds out for itself who "
 			 "answers");
+	set_gate(&gate);
 	if (gate.count == 0)
 		worker_ready();
 	return follow(&gate, signals);

@@ -1,6 +1,8 @@
 #include "services/backends/gate.h"
 
+#include <netinet/tcp.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "src/kernel/bpf.h"
 
@@ -57,22 +59,36 @@ size_t gate_program(const struct backend *backend, size_t count, const uint16_t 
 	enum { CONTEXT = BPF_REG_8, ADDRESS = BPF_REG_6, PORT = BPF_REG_7, TARGET = BPF_REG_2 };
 	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W, move = BPF_ALU64 | BPF_MOV;
 	const size_t address = offsetof(struct bpf_sock_addr, user_ip4);
+	const struct bpf_insn limit_syns[] = {
+		BPF_INSN(BPF_ST | BPF_MEM | BPF_W, BPF_REG_10, 0, -4, GATE_SYN_RETRIES),
+		BPF_INSN(move | BPF_X, BPF_REG_1, CONTEXT, 0, 0),
+		BPF_INSN(move | BPF_K, BPF_REG_2, 0, 0, IPPROTO_TCP),
+		BPF_INSN(move | BPF_K, BPF_REG_3, 0, 0, TCP_SYNCNT),
+		BPF_INSN(move | BPF_X, BPF_REG_4, BPF_REG_10, 0, 0),
+		BPF_INSN(BPF_ALU64 | BPF_ADD | BPF_K, BPF_REG_4, 0, 0, -4),
+		BPF_INSN(move | BPF_K, BPF_REG_5, 0, 0, sizeof(int)),
+		BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_setsockopt),
+	};
+	const size_t limit = sizeof(limit_syns) / sizeof(limit_syns[0]);
 	size_t used = 0, shut = 0;
 
 	for (size_t i = 0; i < count; i++)
 		shut += backend[i].shut;
-	if (shut == 0 || shut == count || count > BACKENDS_MAX || ports > GATE_PORTS_MAX)
+	if (ports == 0 || shut == count || count > BACKENDS_MAX || ports > GATE_PORTS_MAX)
 		return 0;
 	insn[used++] = BPF_INSN(move | BPF_X, CONTEXT, BPF_REG_1, 0, 0);
 	insn[used++] = BPF_INSN(load, ADDRESS, CONTEXT, address, 0);
 	insn[used++] = BPF_INSN(load, PORT, CONTEXT, offsetof(struct bpf_sock_addr, user_port), 0);
 	insn[used++] = BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_current_uid_gid);
 	/* Root, or another port: to "1, exit" behind all. */
-	insn[used++] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, BPF_REG_0, 0, ports + 3 * shut + 3, 0);
+	insn[used++] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, BPF_REG_0, 0,
+				ports + limit + 3 * shut + 3, 0);
 	for (size_t left = ports; left > 0; left--)
 		insn[used++] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, PORT, 0, left,
 					htons(port[ports - left]));
-	insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, 3 * shut + 2, 0);
+	insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, limit + 3 * shut + 2, 0);
+	memcpy(&insn[used], limit_syns, sizeof(limit_syns));
+	used += limit;
 	for (size_t i = 0, to = count - 1, left = shut; i < count; i++) {
 		if (!backend[i].shut)
 			continue;
@@ -82,7 +98,7 @@ size_t gate_program(const struct backend *backend, size_t count, const uint16_t 
 		insn[used++] = BPF_INSN(move | BPF_K, TARGET, 0, 0, backend[to].address.s_addr);
 		insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, 3 * --left + 1, 0);
 	}
-	insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, 1, 0);
+	insn[used++] = BPF_INSN(move | BPF_X, TARGET, ADDRESS, 0, 0);
 	insn[used++] = BPF_INSN(BPF_STX | BPF_MEM | BPF_W, CONTEXT, TARGET, address, 0);
 	insn[used++] = BPF_INSN(move | BPF_K, BPF_REG_0, 0, 0, 1);
 	insn[used++] = BPF_INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);

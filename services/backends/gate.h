@@ -17,9 +17,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define BACKENDS_MAX   128 /* = CLUSTER_NODES_MAX */
-#define GATE_PORTS_MAX 65  /* = CLUSTER_SHARES_MAX, and that of SSH */
-#define GATE_INSNS_MAX (3 * BACKENDS_MAX + GATE_PORTS_MAX + 16)
+#define BACKENDS_MAX	 128 /* = CLUSTER_NODES_MAX */
+#define GATE_PORTS_MAX	 65  /* = CLUSTER_SHARES_MAX, and that of SSH */
+#define GATE_INSNS_MAX	 (3 * BACKENDS_MAX + GATE_PORTS_MAX + 24)
+#define GATE_SYN_RETRIES 1 /* connect(2) fails after 3 s */
 
 enum backend_state {
 	BACKEND_UNKNOWN, /* not told of yet, or never seen */
@@ -44,7 +45,8 @@ size_t backends_choose(struct backend *backend, size_t count);
 /*
  * The program for those that are shut: connect(2) to one of them at one of the ports goes
  * to the same port of one that is open, each in turn, but not for root, who asks for himself.
- * Returns its length in instructions; 0: nobody is shut, no program is needed.
+ * It also gives these connections GATE_SYN_RETRIES, whichever node they go to.
+ * Returns its length in instructions; 0: no program is needed.
  */
 size_t gate_program(const struct backend *backend, size_t count, const uint16_t *port, size_t ports,
 		    struct bpf_insn insn[GATE_INSNS_MAX]);

@@ -418,6 +418,10 @@ const struct key service_keys[] = {
 	 "group whose members may connect to the service's Unix sockets, instead of the service's "
 	 "user",
 	 ONE | NO_GROUP, .at = DEF(listen_gid), .service = set_listen_group},
+	{"defer-accept", "none",
+	 "time for which a TCP connection is not passed to the service unless it has sent data",
+	 NO_GROUP, KIND_TIME, .at = DEF(defer_accept_ms), .step = 1000, .least = 1000,
+	 .most = 3600000, .needs = "listen"},
 	{"ready", "`now`",
 	 "when the service is ready: `now`, `notify`, `fd N`, `pid-file PATH`, `exit`, or a test "
 	 "as in `check`",

@@ -217,6 +217,7 @@ static const struct codec_layout service = LAYOUT(
 	VECTOR(listen, listen_count, listener, ANY),
 	VECTOR(listen_from, listen_from_count, ipv4, LISTEN_FROM_MAX),
 	BOOL(listen_from_root),
+	BYTES(defer_accept_ms),
 	BYTES(listen_gid),
 	VECTOR(template, template_count, template, ANY),
 	UP_TO(control, RIGHT_ALL),

@@ -260,7 +260,8 @@ struct service_def {
 	struct in_addr *listen_from; /* who may reach them; none: anybody */
 	size_t listen_from_count;
 	bool listen_from_root; /* … and beside these, who comes from 127.0.0.1 and a port below 1024 */
-	gid_t listen_gid;      /* who, besides root, may open those with a path; 0: its own user and
+	uint32_t defer_accept_ms;
+	gid_t listen_gid; /* who, besides root, may open those with a path; 0: its own user and
 			     group */
 	struct template_def *template;
 	size_t template_count;

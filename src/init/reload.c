@@ -514,6 +514,7 @@ static bool same_admission(const struct service_def *a, const struct service_def
 	return a->has_user == b->has_user && a->uid == b->uid && a->gid == b->gid &&
 	       a->listen_gid == b->listen_gid && a->listen_from_count == b->listen_from_count &&
 	       a->listen_from_root == b->listen_from_root &&
+	       a->defer_accept_ms == b->defer_accept_ms &&
 	       (a->listen_from_count == 0 ||
 		memcmp(a->listen_from, b->listen_from,
 		       a->listen_from_count * sizeof(*a->listen_from)) == 0);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -78,6 +79,15 @@ static int admit(int fd, const struct service_def *owner)
 	return set(fd, SOL_SOCKET, SO_LOCK_FILTER);
 }
 
+static int defer_accept(int fd, const struct listen_def *def, const struct service_def *owner)
+{
+	const int seconds = (int)(owner->defer_accept_ms / 1000);
+
+	if (seconds == 0 || def->socket_type != SOCK_STREAM)
+		return 0;
+	return setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
+}
+
 static int bind_path(int fd, const struct listen_def *def, const struct service_def *owner)
 {
 	const struct sockaddr_un *address = (const struct sockaddr_un *)&def->address;
@@ -107,7 +117,8 @@ static int open_socket(const struct listen_def *def, const struct service_def *o
 	int result;
 	if (family == AF_UNIX)
 		result = bind_path(fd, def, owner);
-	else if (set_options(fd, def) < 0 || admit(fd, owner) < 0)
+	else if (set_options(fd, def) < 0 || admit(fd, owner) < 0 ||
+		 defer_accept(fd, def, owner) < 0)
 		result = -1;
 	else
 		result = bind(fd, (const struct sockaddr *)&def->address, def->address_length);

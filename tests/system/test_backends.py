@@ -32,6 +32,8 @@ def attempt(address):
         s.settimeout(1)
         try:
             s.connect(address)
+            with open(__file__ + ".retries", "w") as file:
+                print(s.getsockopt(socket.IPPROTO_TCP, socket.TCP_SYNCNT), file=file)
             return "php" + str(1 + [a[0] for a in addresses].index(s.getpeername()[0]))
         except OSError as error:
             return errno.errorcode.get(error.errno, str(error))
@@ -244,6 +246,11 @@ def test_what_runs_on_a_node_that_is_called_dead_goes_on_while_its_kernel_answer
     site.until("php1", "php1", "held")
     site.silence("php2")
     site.until("php1", "php1", "ECONNABORTED")
+
+
+def test_the_kernel_soon_gives_up_a_connection_also_while_all_nodes_are_well(site):
+    (retries := site.directory / "client.py.retries").unlink()
+    assert wait_for("the next connection", lambda: retries.exists() and retries.read_text()) == "1\n"
 
 
 def test_the_last_one_is_always_asked(site):

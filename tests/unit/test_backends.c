@@ -51,7 +51,7 @@ static uint32_t run(const struct bpf_insn *insn, size_t count, uint32_t uid, uin
 		    uint16_t port)
 {
 	struct bpf_sock_addr context = {.user_ip4 = address, .user_port = htons(port)};
-	uint32_t r[10] = {0, 0xc0}; /* the second stands for the context */
+	uint32_t r[11] = {0, 0xc0}; /* the second stands for the context */
 
 	for (size_t at = 0; at < count; at++) {
 		const struct bpf_insn *i = &insn[at];
@@ -68,11 +68,15 @@ static uint32_t run(const struct bpf_insn *insn, size_t count, uint32_t uid, uin
 		case BPF_ALU64 | BPF_MOV | BPF_X:
 			r[i->dst_reg] = r[i->src_reg];
 			break;
+		case BPF_ST | BPF_MEM | BPF_W: /* the stack, for setsockopt */
+		case BPF_ALU64 | BPF_ADD | BPF_K:
+			break;
 		case BPF_JMP | BPF_JA:
 			jump = true;
 			break;
 		case BPF_JMP | BPF_CALL:
-			assert_int_equal(i->imm, BPF_FUNC_get_current_uid_gid);
+			assert_true(i->imm == BPF_FUNC_get_current_uid_gid ||
+				    (i->imm == BPF_FUNC_setsockopt && uid != 0 && port != 9002));
 			r[0] = uid;
 			for (size_t k = 1; k <= 5; k++)
 				r[k] = 0xdead; /* what a call leaves of them is not known */
@@ -106,7 +110,7 @@ static void the_program_leads_to_an_open_one_in_turn(void **unused)
 	static const uint16_t port[] = {9000, 20555, 9001};
 
 	(void)unused;
-	for (size_t shut = 1; shut <= BACKENDS_MAX; shut += 3) {
+	for (size_t shut = 0; shut <= BACKENDS_MAX; shut += 3) {
 		for (size_t i = 0; i < BACKENDS_MAX; i++) {
 			backend[i] = made((uint8_t)(i + 100), BACKEND_ALIVE, true);
 			backend[i].shut = i * 37 % BACKENDS_MAX < shut;
@@ -139,7 +143,7 @@ static void the_program_leads_to_an_open_one_in_turn(void **unused)
 	}
 }
 
-static void nobody_is_shut_no_program(void **unused)
+static void no_port_or_no_node_no_program(void **unused)
 {
 	struct backend backend[2] = {made(1, BACKEND_ALIVE, true), made(2, BACKEND_ALIVE, true)};
 	struct bpf_insn insn[GATE_INSNS_MAX];
@@ -147,7 +151,7 @@ static void nobody_is_shut_no_program(void **unused)
 
 	(void)unused;
 	backends_choose(backend, 2);
-	assert_int_equal(gate_program(backend, 2, port, 1, insn), 0);
+	assert_int_equal(gate_program(backend, 2, port, 0, insn), 0);
 	assert_int_equal(gate_program(backend, 0, port, 1, insn), 0);
 }
 
@@ -156,7 +160,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(who_is_open),
 		cmocka_unit_test(the_program_leads_to_an_open_one_in_turn),
-		cmocka_unit_test(nobody_is_shut_no_program),
+		cmocka_unit_test(no_port_or_no_node_no_program),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
