@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/network/feature.h"
+#include "services/network/lockout.h"
 #include "services/operator/feature.h"
 #include "services/settings/bundle.h"
 #include "services/settings/feature.h"
@@ -235,7 +235,7 @@ static bool read_new(const struct client_options *options, struct channel *chann
 /* ---- */
 
 /* Why the change could not be undone afterwards. NULL: it could. */
-static const char *lockout(struct difference_text old, struct difference_text new)
+static const char *lockout(struct difference_text old, struct difference_text new, bool force)
 {
 	static struct config_report ignored; /* the nodes report errors */
 	struct arena arena = {0};
@@ -245,10 +245,8 @@ static const char *lockout(struct difference_text old, struct difference_text ne
 		new.text ? cluster_parse(&arena, "", new.text, new.size, &ignored) : NULL;
 	const char *why = b ? operator_lockout(b) : NULL;
 
-	if (a && b &&
-	    (network_settings(a)->wireguard != network_settings(b)->wireguard ||
-	     network_settings(a)->port != network_settings(b)->port))
-		why = "`network` and `tunnel-port` cannot change while the cluster runs";
+	if (a && b && !why)
+		why = network_lockout(a, b, force);
 	arena_free(&arena);
 	return why;
 }
@@ -294,8 +292,8 @@ static int propose(const struct client_options *options, struct channel *channel
 		return EXIT_FINE;
 	}
 	fflush(stdout);
-	const char *why =
-		lockout(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));
+	const char *why = lockout(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"),
+				  options->force);
 	if (why) {
 		log_warnx("not applied: %s", why);
 		return EXIT_NO;
