@@ -4,6 +4,7 @@
  * It faces the internet, so it parses nothing and keeps no connection: the kernel hands one over
  * only when its request has arrived.
  */
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -69,7 +70,10 @@ int health_worker(int argc, char **argv)
 	for (;;) {
 		poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, -1);
 		const int client = accept4(STDIN_FILENO, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-		if (client < 0)
+		if (client < 0 &&
+		    (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS))
+			fatal("accept");
+		if (client < 0) /* the client has gone */
 			continue;
 		const char *text = response(run);
 		recv(client, request, sizeof(request),
