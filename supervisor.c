@@ -9,6 +9,7 @@
 #include "services/database/feature.h"
 #include "services/dlm/feature.h"
 #include "services/drbd/feature.h"
+#include "services/hetzner/feature.h"
 #include "services/https/feature.h"
 #include "services/import/feature.h"
 #include "services/lighttpd/feature.h"
@@ -30,33 +31,14 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,
-	&names_feature,
-	&clock_feature,
-	&agent_feature,
-	&check_feature,
-	&address_feature,
-	&drbd_feature,
-	&dlm_feature,
-	&ocfs2_feature,
-	&nfsd_feature,
-	&changes_feature,
-	&share_feature,
-	&share_files_feature,
-	&quota_feature,
-	&settings_feature,
-	&database_feature,
-	&mail_feature,
-	&php_cgi_feature,
-	&lighttpd_feature,
-	&backends_feature,
-	&certificates_feature,
-	&https_feature,
-	&ssh_feature,
-	&operator_feature,
-	&machine_feature,
-	&network_feature,
-	&import_feature,
-	&vm_feature,
-	NULL,
+	&node_feature,	      &names_feature,	 &clock_feature,
+	&agent_feature,	      &check_feature,	 &address_feature,
+	&drbd_feature,	      &dlm_feature,	 &ocfs2_feature,
+	&nfsd_feature,	      &changes_feature,	 &share_feature,
+	&share_files_feature, &quota_feature,	 &settings_feature,
+	&database_feature,    &mail_feature,	 &php_cgi_feature,
+	&lighttpd_feature,    &backends_feature, &certificates_feature,
+	&https_feature,	      &ssh_feature,	 &operator_feature,
+	&machine_feature,     &network_feature,	 &hetzner_feature,
+	&import_feature,      &vm_feature,	 NULL,
 };

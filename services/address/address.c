@@ -28,6 +28,7 @@
 
 #include "services/address/feature.h"
 #include "services/address/finish.h"
+#include "services/hetzner/feature.h"
 #include "services/network/feature.h"
 #include "services/ssh/feature.h"
 #include "src/base/log.h"
@@ -338,7 +339,8 @@ static int hold(const struct worker_context *context, const struct cluster_addre
 		log_warn("packet socket on %s", keeper.link.name);
 		return 1;
 	}
-	if (take(&keeper, &netlink, vacated) < 0)
+	/* A provider's router may respond to ARP for any address that it routes. */
+	if (take(&keeper, &netlink, vacated || hetzner_routes(context->cluster, wanted)) < 0)
 		return 1;
 	arp_schedule_begin(&keeper.schedule, loop_now_ms());
 	announce_if_due(&keeper, loop_now_ms());
