@@ -8,7 +8,7 @@ from clusters import ClientError
 from machine import Machine
 
 # The last byte of the nodes' addresses. A file server remembers the role of an address, so no other role ever gets it.
-HOST_NUMBERS = {"data": range(11, 13), "php": range(21, 60), "web": range(61, 100)}
+HOST_NUMBERS = {"data": range(11, 13), "witness": range(13, 14), "php": range(21, 60), "web": range(61, 100)}
 SECTION = r"(?m)^(?=[ \t]*\[)"
 DATA_PARTITION = "partition:supervisor-data"
 
@@ -33,7 +33,7 @@ def is_section(text: str, kind: str, name: str) -> bool:
 
 def machine_lines(machine: Machine) -> str:
     lines = [f"endpoint = {machine.endpoint}", *(f"card = {card}" for card in machine.cards), f"key = {machine.key}",
-             f"tunnel-key = {machine.tunnel_key}"]
+             f"tunnel-key = {machine.tunnel_key}", *[f"host = {machine.host}"] * machine.virtual]
     return "".join(line + "\n" for line in lines)
 
 
@@ -52,12 +52,21 @@ def add_node(text: str, machine: Machine, network: ipaddress.IPv4Network) -> str
     return "".join(parts)
 
 
-def replace_node(text: str, machine: Machine) -> str:
+def replace_keys(text: str, name: str, keys: tuple[str, ...], lines: str) -> str:
+    """In the section of that node."""
     def replaced(section: str) -> str:
-        kept = [line for line in section.splitlines(True) if pair(line)[0] not in ("endpoint", "card", "key", "tunnel-key")]
-        return kept[0] + machine_lines(machine) + "".join(kept[1:])
+        kept = [line for line in section.splitlines(True) if pair(line)[0] not in keys]
+        return kept[0] + lines + "".join(kept[1:])
 
-    return "".join(replaced(part) if is_section(part, "node", machine.name) else part for part in sections(text))
+    return "".join(replaced(part) if is_section(part, "node", name) else part for part in sections(text))
+
+
+def replace_node(text: str, machine: Machine) -> str:
+    return replace_keys(text, machine.name, ("endpoint", "card", "key", "tunnel-key", "host"), machine_lines(machine))
+
+
+def set_host(text: str, name: str, host: str) -> str:
+    return replace_keys(text, name, ("host",), f"host = {host}\n")
 
 
 def remove_node(text: str, name: str, successor: str) -> str:

@@ -3,6 +3,7 @@
 cluster.json    the nodes and their addresses
 known_hosts     their pinned host keys
 ssh_config      optional, the user's own; it overrides the addresses
+vms.json        on own hosts: the sizes and the network of new VMs
 """
 
 import dataclasses

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import itertools
 import pathlib
 import re
 import subprocess
@@ -13,7 +14,8 @@ import machines_file
 import waiting
 from clusters import ClientError
 from command import Command
-from dialog import confirm, say
+from dialog import confirm, say, warn_of_hosts
+from hosts import Hosts
 from install import JOURNAL, Installation, with_trial_keys
 from transport import Transport
 
@@ -33,6 +35,8 @@ def read_order(path: str) -> machines_file.Order:
         order.top += f"operator-key = admin {own_key()}\n"
     if any(len(relay.split()) > 1 for relay in cluster_file.values(order.top, "mail-relay")):
         raise ClientError(f"{path}: mail-relay: found a user, expected none yet: set its password with `machine secrets` afterwards")
+    if cluster_file.values(order.top, "hetzner-floating-ip"):
+        raise ClientError(f"{path}: found hetzner-floating-ip, expected it later: first set its token with `machine secrets`")
     return order
 
 
@@ -40,8 +44,9 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
     """Before the machines are examined, they get made-up addresses."""
     machines = [dataclasses.replace(with_trial_keys(one), endpoint=one.endpoint or f"192.0.2.{number}", cards=one.cards or ["any dhcp"])
                 for number, one in enumerate(order.machines, 1)]
-    for first, second in ((a, b) for a in machines for b in machines if a.name < b.name and (a.host == b.host or a.endpoint == b.endpoint)):
-        raise ClientError(f"{path}: found {first.host} for both {first.name} and {second.name}, expected a machine for each node")
+    for first, second in itertools.combinations(machines, 2):
+        if not order.vms and (first.host == second.host or first.endpoint == second.endpoint):
+            raise ClientError(f"{path}: found {first.host} for both {first.name} and {second.name}, expected a machine for each node")
     text = machines_file.render(dataclasses.replace(order, machines=machines), database)
     clusters.summarize(text, path)
     return text
@@ -58,20 +63,21 @@ def run(command: Command, path: str) -> str:
     folder = clusters.home() / order.name
     if (folder / "cluster.json").exists() and not (folder / JOURNAL).exists():
         raise ClientError(f"the cluster {order.name} exists already; to forget it, remove {folder}")
-    loaded = images.load(command.value("--images"), set(machines_file.ROLES))
+    loaded = images.load(command.value("--images"), {machine.role for machine in order.machines})
     database = "mariadb" in loaded["data"].parts
     check(path, order, database)
-    installation = Installation(order.name, folder, order.machines, loaded)
+    installation = Installation(order.name, folder, order.machines, loaded, Hosts(folder, order.vms) if order.vms else None)
     order.machines = installation.machines
     installation.examine()
     planned = check(path, order, database)
-    installation.show_plan()
+    question = installation.show_plan()
+    warn_of_hosts(clusters.summarize(planned, path))
     operator_keys = cluster_file.values(planned, "operator-key")
     say("\n".join(f"operator-key = {key}" for key in operator_keys))
     for key, effect in (("nameserver", "sites cannot look up names"), ("timeserver", "the clocks drift")):
         if not cluster_file.values(planned, key):
             say(f"{path} has no {key}: {effect} until you set one")
-    confirm(command, "Everything on these disks will be lost.")
+    confirm(command, question)
 
     installation.write_disks(operator_keys)
     text = re.sub(r"\n{3,}", "\n\n", machines_file.render(order, database))
@@ -80,6 +86,6 @@ def run(command: Command, path: str) -> str:
         try:
             waiting.retry(transport, lambda: waiting.require_redundancy(transport))
         except ClientError as error:
-            raise ClientError(f"{error}\nsee `supervisor -H {order.name} why`; the provider's firewall must pass UDP between the nodes") from None
+            raise ClientError(f"{error}\nsee `supervisor -H {order.name} why`; any firewall must pass UDP between the nodes") from None
     installation.finish()
     return next_steps(order)

@@ -1,6 +1,7 @@
 """Progress and questions of the commands that take minutes. They go to standard error, so that --json stays JSON."""
 
 import sys
+from typing import Any
 
 from clusters import ClientError
 from command import Command
@@ -10,6 +11,11 @@ from transport import printable
 def say(text: str) -> None:
     sys.stderr.write(printable(text) + "\n")
     sys.stderr.flush()
+
+
+def warn_of_hosts(summary: dict[str, Any]) -> None:
+    for warning in summary["host_warnings"]:
+        say(f"warning: {warning}")
 
 
 def confirm(command: Command, question: str) -> None:

@@ -2,9 +2,14 @@
 
 import dataclasses
 import hashlib
+import io
 import json
 import pathlib
+import struct
+import tarfile
+from typing import IO
 
+import ustar
 from clusters import ClientError, UsageError
 
 
@@ -40,3 +45,18 @@ def load(folder: str | None, roles: set[str]) -> dict[str, Image]:
     if not folder:
         raise UsageError("expected --images=DIR, with a folder of `supervisor image --disk` for each role")
     return {role: load_one(pathlib.Path(folder, role), role) for role in sorted(roles)}
+
+
+def write_seeded(image: Image, seed: str, out: IO[bytes]) -> str:
+    """Writes the disk up to the end of the image in slot a, with a seed in its boot partition (docs/DISK.md). Returns the checksum."""
+    boot = (image.folder / "boot.img").read_bytes()
+    # In a GPT entry, the first sector comes 24 bytes before the name.
+    start = 512 * struct.unpack_from("<Q", boot, boot.index("supervisor-boot".encode("utf-16-le")) - 24)[0]
+    disk = io.BytesIO(boot + (image.folder / "slot.tar").read_bytes())
+    with tarfile.open(fileobj=io.BytesIO(boot[start:])) as old:
+        files = {info.name: boot[start + info.offset_data:][:info.size] for info in old}
+    disk.seek(start)
+    disk.write(ustar.pack(files | {"seed.conf": seed.encode()}))
+    out.write(disk.getvalue())
+    out.seek(0)
+    return hashlib.blake2b(disk.getvalue()).hexdigest()

@@ -4,24 +4,26 @@ import base64
 import concurrent.futures
 import contextlib
 import dataclasses
-import io
+import functools
 import json
 import os
 import pathlib
 import re
 import subprocess
-import tarfile
 import threading
 from collections.abc import Callable
 
 import cluster_file
 import clusters
+import root_ssh
 import stock
+import ustar
 import waiting
 from clusters import ClientError, Cluster
 from dialog import say
+from hosts import RECORD, Hosts
 from images import Image
-from machine import DATA_MIB, Machine, choose_disks, recognise
+from machine import DATA_MIB, MIB, Machine, choose_disks, recognise
 from status import size, table
 from transport import Transport, Unreachable, for_each
 
@@ -41,18 +43,13 @@ def with_trial_keys(machine: Machine) -> Machine:
 
 def invitation(text: str, secrets: str) -> bytes:
     """With the earliest time, so that any applied settings are newer."""
-    content = io.BytesIO()
-    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        for name, data in (("cluster.conf", text.encode()), ("secrets", secrets.encode())):
-            info = tarfile.TarInfo(name)
-            info.size, info.mtime = len(data), 1
-            archive.addfile(info, io.BytesIO(data))
-    return content.getvalue()
+    return ustar.pack({"cluster.conf": text.encode(), "secrets": secrets.encode()}, mtime=1)
 
 
 class Installation:
-    def __init__(self, name: str, folder: pathlib.Path, machines: list[Machine], images: dict[str, Image]) -> None:
-        self.name, self.folder, self.machines, self.images = name, folder, machines, images
+    def __init__(self, name: str, folder: pathlib.Path, machines: list[Machine], images: dict[str, Image], hosts: Hosts | None) -> None:
+        """With `hosts`, the machines are VMs that do not exist yet."""
+        self.name, self.folder, self.machines, self.images, self.hosts = name, folder, machines, images, hosts
         self.database_key = random_key()  # of a new cluster
         self.resumed = (folder / JOURNAL).exists()
         self._lock = threading.Lock()
@@ -60,7 +57,7 @@ class Installation:
         if self.resumed:
             journal = json.loads((folder / JOURNAL).read_bytes())
             self.machines, self.database_key = [Machine(**fields) for fields in journal["machines"]], journal["database_key"]
-            if [(one.role, one.host) for one in self.machines] != [(one.role, one.host) for one in machines]:
+            if [(one.role, one.host, one.virtual) for one in self.machines] != [(one.role, one.host, one.virtual) for one in machines]:
                 raise ClientError(f"the installation of {' '.join(one.host for one in self.machines)} is not finished. Repeat its command, "
                                   f"or give it up by removing {folder / JOURNAL}")
             say("continuing the interrupted installation")
@@ -118,15 +115,25 @@ class Installation:
         return True
 
     def _examine(self, machine: Machine, data_mib: int) -> None:
-        machine.endpoint = stock.endpoint(self.folder, machine)
+        machine.endpoint = root_ssh.address(self.folder, machine.host)
         try:
             stock.examine(self.folder, machine, self.images[machine.role], data_mib)
         except Unreachable:
             if not self.resumed and not self._examine_unjoined(machine, data_mib):
                 raise
 
+    def _plan_disk(self, hosts: Hosts, machine: Machine, data_mib: int) -> None:
+        image, memory_mib = self.images[machine.role], hosts.plan.memory_mib(machine.role)
+        disk = {"name": "vda", "bytes": (image.disk_mib + max(data_mib, hosts.plan.data_mib(machine.role))) * MIB, "sector_bytes": 512,
+                "content": "system", "fingerprint": ""}
+        choose_disks(machine, {"memory_mib": memory_mib, "disks": [disk]}, "vda", image)
+
     def examine(self, data_mib: int = 0) -> None:
         """One machine at a time, because ssh may ask about its host key. After an interruption, a machine may have a new Debian."""
+        if self.hosts and not self.resumed:
+            for machine in self.machines:
+                self._plan_disk(self.hosts, machine, data_mib)
+            self.hosts.examine(self.machines)
         errors = []
         for machine in (machine for machine in self.machines if machine.stock and not machine.written):
             say(f"{machine.name}: checking {machine.host}")
@@ -137,20 +144,31 @@ class Installation:
         if errors:
             raise ClientError("\n".join([*errors, "nothing was changed"]))
 
-    def show_plan(self) -> None:
+    def show_plan(self) -> str:
+        """Returns what the operator has to confirm."""
+        if self.hosts:
+            rows = [{"name": one.name, "host": one.host, "endpoint": one.endpoint, "memory": size(self.hosts.plan.memory_mib(one.role) * MIB),
+                     "disk": size(one.system_disk["bytes"])} for one in self.machines]
+            say("\n".join(table(rows, name="NODE", host="HOST", endpoint="ADDRESS", memory="MEMORY", disk="DISK")) + "\n")
+            return "These VMs will be created."
         rows = [{"name": one.name, "endpoint": one.endpoint, "card": "; ".join(one.cards),
                  "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
                  "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else ""} for one in self.machines]
         say("\n".join(table(rows, name="NODE", endpoint="ADDRESS", erased="ERASES", data="DATA", card="CARD")) + "\n")
         for machine in (machine for machine in self.machines if not machine.stock):
             say(f"{machine.name}: its console must show the host key {machine.host_key}")
+        return "Everything on these disks will be lost."
 
     # --- a reset brings the old system back
 
     def _start_installer(self, transport: Transport, machine: Machine, operator_keys: list[str]) -> None:
         if machine.written:
             return
-        if machine.stock:
+        if hosts := self.hosts:
+            say(f"{machine.name}: creating its VM on {machine.host}")
+            hosts.create(machine, self.images[machine.role], machine.seed(operator_keys))
+            self._pin(machine, waiting.retry(transport, functools.partial(hosts.host_key, machine)))
+        elif machine.stock:
             try:
                 say(f"{machine.name}: starting the installer")
                 self._pin(machine, stock.load(self.folder, machine, self.images[INSTALLER_ROLE], operator_keys))
@@ -162,7 +180,7 @@ class Installation:
         try:
             facts = waiting.retry(transport, lambda: waiting.ask(transport, machine.node, "machine"))
         except ClientError as error:
-            raise ClientError(f"{error}. Open TCP port {UNJOINED_PORT} in the provider's firewall, or reset the machine") from None
+            raise ClientError(f"{error}. Open TCP port {UNJOINED_PORT} in any firewall on the way, or reset the machine") from None
         recognise(machine, machine.system_disk, facts["disks"], "system")
         machine.key, machine.tunnel_key = str(facts.get("key")), str(facts.get("tunnel_key"))
         if not all(re.fullmatch("[A-Za-z0-9+/]{43}=", key) for key in (machine.key, machine.tunnel_key)):
@@ -189,6 +207,10 @@ class Installation:
 
     def write_disks(self, operator_keys: list[str]) -> None:
         """No disk is written before every machine has shown that it runs our kernel, sees its disk and can be reached."""
+        if self.hosts:
+            self.hosts.save()
+        else:
+            (self.folder / RECORD).unlink(missing_ok=True)  # of an installation that was given up
         self._record()
         self._on_all(lambda transport, machine: self._start_installer(transport, machine, operator_keys))
         self._on_all(self._write)
@@ -201,9 +223,9 @@ class Installation:
                 transport.call(node, ["machine", "join", machine.name], invitation(text, secrets.get(machine.role, "")))
             machine.joined = True
             self._record()
-            with contextlib.suppress(ClientError):  # a node that shuts down may not respond
+            with contextlib.suppress(ClientError):  # an interrupted run may have rebooted it
                 if waiting.ask(transport, node, "machine")["unjoined"]:
                     say(f"{machine.name}: booting")
-                    transport.call(node, ["reboot"])
+                    transport.shut_down(node, "reboot")
 
         self._on_all(join_one)

@@ -7,9 +7,9 @@ from clusters import ClientError, Node
 from images import Image
 
 MIB = 1 << 20
-MEMORY_MIB = {"data": 1024, "php": 1024, "web": 512}
+MEMORY_MIB = {"data": 1024, "php": 1024, "web": 512, "witness": 512}
 FIRMWARE_SHARE = 0.1  # of the memory that a provider sells, the kernel may see so much less
-DATA_MIB = {"data": 512, "php": 512, "web": 0}
+DATA_MIB = {"data": 512, "php": 512, "web": 0, "witness": 0}
 
 Disk = dict[str, Any]
 # Of `supervisor machine --json`, for health.fits().
@@ -28,6 +28,7 @@ class Machine:
     system_disk: Disk = dataclasses.field(default_factory=dict)
     data_disk: Disk = dataclasses.field(default_factory=dict)  # empty: the rest of the system disk
     stock: bool = True  # it runs another system; otherwise our disk image
+    virtual: bool = False  # a VM that we make on `host`
     # What has happened so far.
     host_key: str = ""
     key: str = ""
@@ -41,6 +42,9 @@ class Machine:
 
     def error(self, text: str) -> ClientError:
         return ClientError(f"{self.name} ({self.host}): {text}")
+
+    def seed(self, operator_keys: list[str]) -> str:
+        return "".join([*(f"operator-key = {key}\n" for key in operator_keys), *(f"card = {card}\n" for card in self.cards)])
 
     def data_mib(self, image: Image) -> int:
         """sfdisk aligns both ends of the partition to a MiB, and the table has a copy at the disk's end."""

@@ -16,6 +16,7 @@ import routing
 import status
 import support
 import upgrade
+import vm_move
 from clusters import ClientError, UsageError
 from command import Command, parse
 from transport import Transport, printable
@@ -58,6 +59,8 @@ def run(transport: Transport, command: Command) -> int:
         return status.run(transport, command.cluster or transport.cluster.name, command.has("--json"))
     if command.verb == "node":
         return answer(command, members.run(transport, command))
+    if command.verb == "vm":
+        return answer(command, vm_move.run(transport, command))
     if command.verb == "support":
         refuse_extras(command, 1)
         return answer(command, support.run(transport, next(iter(command.arguments), None)))

@@ -11,13 +11,15 @@ import clusters
 import images
 import machines_file
 import routing
+import vm_plan
 import waiting
 from clusters import ClientError, Node, UsageError
 from command import Command
-from dialog import confirm, say
+from dialog import confirm, say, warn_of_hosts
+from hosts import Hosts
 from install import INSTALLER_ROLE, Installation, with_trial_keys
 from machine import MIB, Machine
-from transport import Transport
+from transport import Transport, Unreachable
 
 BALANCER_S = 60
 
@@ -50,8 +52,8 @@ def drain(transport: Transport, node: Node, pause_s: int) -> None:
         time.sleep(pause_s)
 
 
-def is_alive(transport: Transport, witness: Node, name: str) -> bool:
-    return any(member["name"] == name and member["state"] in ("alive", "suspect") for member in waiting.ask(transport, witness, "members"))
+def is_alive(transport: Transport, observer: Node, name: str) -> bool:
+    return any(member["name"] == name and member["state"] in ("alive", "suspect") for member in waiting.ask(transport, observer, "members"))
 
 
 def with_machine(summary: dict[str, Any], machine: Machine) -> str:
@@ -60,16 +62,33 @@ def with_machine(summary: dict[str, Any], machine: Machine) -> str:
     return cluster_file.add_node(summary["text"], machine, cluster_file.network_of(summary["text"], summary["nodes"][0]["name"]))
 
 
+def vm_of(summary: dict[str, Any], node: Node) -> Machine:
+    entry: dict[str, str] = next((one for one in summary["nodes"] if one["name"] == node.name), {})
+    if "host" not in entry:
+        raise ClientError(f"cluster.conf: found no key `host` in [node {node.name}], expected the host of its VM")
+    return Machine(node.name, node.role, entry["host"], entry["endpoint"], stock=False, virtual=True)
+
+
+def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: str, host: str) -> Machine:
+    if not hosts:
+        if any("host" in node and vm_plan.mac(node["endpoint"]) in summary["text"] for node in summary["nodes"]):  # it would erase a host
+            raise ClientError("this cluster runs on your own hosts: get its folder, with vms.json, from the operator who created it")
+        return Machine(name, role, host)
+    taken = [value.partition("/")[0] for value in cluster_file.values(summary["text"], "address")]
+    return hosts.plan.new_machine(name, role, host, [node["endpoint"] for node in summary["nodes"]], taken)
+
+
 def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
     cluster = transport.cluster
     data_node, summary = current(transport)
     if "endpoint" not in summary["nodes"][0]:
         raise ClientError("this command needs a cluster of `supervisor cluster create`")
-    loaded = images.load(command.value("--images"), {role, INSTALLER_ROLE})
+    hosts = Hosts.load(cluster.folder)
+    loaded = images.load(command.value("--images"), {role} if hosts else {role, INSTALLER_ROLE})
     require_database(summary, loaded)
     names = [node["name"] for node in summary["nodes"]]
     name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
-    installation = Installation(cluster.name, cluster.folder, [Machine(name, role, machines_file.host(host))], loaded)
+    installation = Installation(cluster.name, cluster.folder, [new_machine(summary, hosts, name, role, machines_file.host(host))], loaded, hosts)
     [machine] = installation.machines
     if not installation.resumed:
         require_known(transport, summary)
@@ -77,10 +96,9 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
             raise ClientError(f"{name} is alive: drain it and power it off first")
     data_bytes = max(disk["data_bytes"] for disk in waiting.ask(transport, data_node, "machine")["disks"]) if role == "data" else 0
     installation.examine(data_bytes // MIB)
-    clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf")
+    warn_of_hosts(clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf"))
     secrets = transport.call(data_node, ["machine", "secrets"])
-    installation.show_plan()
-    confirm(command, "Everything on these disks will be lost.")
+    confirm(command, installation.show_plan())
 
     installation.write_disks(cluster_file.values(summary["text"], "operator-key"))
     data_node, summary = current(transport)  # minutes have passed
@@ -107,14 +125,18 @@ def remove(transport: Transport, command: Command, node: Node) -> str:
     confirm(command, f"{node.name} will be drained, powered off and removed from the cluster.")
     if is_alive(transport, data_node, node.name):
         drain(transport, node, balancer_seconds(command, summary))
-        with contextlib.suppress(ClientError):  # a node that shuts down may not respond
-            transport.call(node, ["poweroff"])
+        transport.shut_down(node, "poweroff")
 
     def require_gone() -> None:
         if is_alive(transport, data_node, node.name):
             raise ClientError(f"{node.name} is still running")
 
     waiting.retry(transport, require_gone)
+    if hosts := Hosts.load(transport.cluster.folder):
+        try:
+            hosts.remove(vm_of(summary, node))
+        except Unreachable as error:
+            say(f"warning: {error}; remove the VM there if the host returns")
     data_node, summary = current(transport)
     text = cluster_file.remove_node(summary["text"], node.name, others[0])
     transport.call(data_node, ["apply", "-", "--yes"], text.encode())
@@ -127,7 +149,7 @@ def run(transport: Transport, command: Command) -> str:
     match command.arguments:
         case ["add", "php" | "web" as role, host]:
             return install(transport, command, role, host)
-        case ["replace", name, host] if transport.cluster.node(name).role in machines_file.ROLES:
+        case ["replace", name, host] if transport.cluster.node(name).role in cluster_file.HOST_NUMBERS:
             return install(transport, command, transport.cluster.node(name).role, host, name)
         case ["remove", name]:
             return remove(transport, command, transport.cluster.node(name))

@@ -2,19 +2,18 @@
 
 import contextlib
 import dataclasses
-import io
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 import threading
 import zlib
 from collections.abc import Iterator
 from typing import IO
 
+import ustar
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Transport, exit_code
@@ -52,15 +51,9 @@ def settings_archive(path: pathlib.Path) -> bytes:
         found = [file.relative_to(path) for folder in ("services", "profiles") for level in ("*", "*/*", "*/*/*")
                  for file in sorted((path / folder).glob(level)) if not file.is_dir()]
         files = {str(name): path / name for name in [pathlib.Path("cluster.conf"), *found] if not any(part[0] == "." for part in name.parts)}
-    content = io.BytesIO()
-    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        for name, file in files.items():
-            if len(os.fsencode(name)) >= 100:
-                raise ClientError(f"{file}: the name is too long")
-            data, info = read(str(file)), tarfile.TarInfo(name)
-            info.size, info.mtime = len(data), int(file.stat().st_mtime)
-            archive.addfile(info, io.BytesIO(data))
-    return content.getvalue()
+    for file in (file for name, file in files.items() if len(os.fsencode(name)) >= 100):
+        raise ClientError(f"{file}: the name is too long")
+    return ustar.pack({name: read(str(file)) for name, file in files.items()}, int(files["cluster.conf"].stat().st_mtime))
 
 
 def directory_archive(path: str) -> IO[bytes]:

@@ -6,26 +6,23 @@ import os
 import pathlib
 import re
 import shlex
-import socket
-import subprocess
 import tarfile
 import tempfile
-from typing import IO, Any
+from typing import Any
 
 import health
+import root_ssh
 from images import Image
 from machine import FACTS, Machine, choose_disks
-from transport import ALWAYS, DEFAULTS, SSH_FAILED, Unreachable, quoted
 
 # The files arrive as a tar archive, and stay in memory.
-UNPACK = """set -e; PATH=$PATH:/usr/sbin:/sbin
-folder=$(mktemp -d /dev/shm/supervisor.XXXXXX); trap 'rm -r "$folder"' EXIT; cd "$folder"; tar -xmo
-[ "$(uname -m)" = x86_64 ] || { echo "found $(uname -m), expected x86_64" >&2; exit 1; }
+UNPACK = """folder=$(mktemp -d /dev/shm/supervisor.XXXXXX); trap 'rm -r "$folder"' EXIT; cd "$folder"; tar -xmo
+[ "$(uname -m)" = x86_64 ] || fail "found $(uname -m), expected x86_64"
 """
 # One line for each fact.
-EXAMINE = """[ -e /sys/kernel/kexec_loaded ] && [ "$(cat /proc/sys/kernel/kexec_load_disabled)" = 0 ] ||
-    { echo "its kernel has no kexec" >&2; exit 1; }
-! od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-* 2>/dev/null | grep -q 1 || { echo "found Secure Boot: switch it off" >&2; exit 1; }
+EXAMINE = """! grep -qsE '^(qemu-system|qemu-kvm$|kvm$)' /proc/[0-9]*/comm || fail "it runs virtual machines, so it is not taken over"
+[ -e /sys/kernel/kexec_loaded ] && [ "$(cat /proc/sys/kernel/kexec_load_disabled)" = 0 ] || fail "its kernel has no kexec"
+! od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-* 2>/dev/null | grep -q 1 || fail "found Secure Boot: switch it off"
 ./supervisor machine --json
 ip -json address
 ip -json -4 route show default
@@ -36,13 +33,6 @@ echo $(cat /run/systemd/resolve/resolv.conf /etc/resolv.conf 2>/dev/null | sed -
 BOOT = "exec 3<supervisor; setsid sh -c 'sleep 2; exec /proc/self/fd/3 worker take-over boot' </dev/null >/dev/null 2>&1 &"
 
 
-def ssh(folder: pathlib.Path, words: list[str], stdin: IO[bytes] | int = subprocess.DEVNULL) -> "subprocess.CompletedProcess[str]":
-    with tempfile.NamedTemporaryFile("w") as config:
-        print(f"Include {quoted(folder / 'ssh_config')}\n{DEFAULTS}", file=config, flush=True)
-        return subprocess.run(["ssh", "-F", config.name, "-l", "root", "-S", "none", *(f"-o{option}" for option in ALWAYS), *words],
-                              stdin=stdin, capture_output=True, text=True, errors="replace", check=False)
-
-
 def run(folder: pathlib.Path, machine: Machine, script: str, *files: pathlib.Path) -> list[str]:
     with tempfile.TemporaryFile() as stream:
         with tarfile.open(fileobj=stream, mode="w", dereference=True) as archive:
@@ -50,19 +40,7 @@ def run(folder: pathlib.Path, machine: Machine, script: str, *files: pathlib.Pat
             for file in files:
                 archive.add(file, file.name)
         stream.seek(0)
-        done = ssh(folder, ["--", machine.host, shlex.join(["sh", "-c", UNPACK + script])], stream)
-    if done.returncode != 0:
-        error = machine.error("; ".join(done.stderr.strip().splitlines()[-3:]) or done.stdout.strip() or "ssh has failed")
-        raise Unreachable(str(error)) if done.returncode == SSH_FAILED else error
-    return done.stdout.splitlines()
-
-
-def endpoint(folder: pathlib.Path, machine: Machine) -> str:
-    found = re.search(r"(?m)^hostname (.*)$", ssh(folder, ["-G", "--", machine.host]).stdout)
-    try:
-        return socket.gethostbyname(found[1] if found else machine.host)
-    except (OSError, UnicodeError):
-        raise machine.error("found no IPv4 address of that name") from None
+        return root_ssh.run(folder, machine, UNPACK + script, stream)
 
 
 def card(links: list[dict[str, Any]], routes: list[dict[str, Any]], public: str) -> str:
@@ -79,7 +57,7 @@ def card(links: list[dict[str, Any]], routes: list[dict[str, Any]], public: str)
 
 
 def examine(folder: pathlib.Path, machine: Machine, image: Image, data_mib: int) -> None:
-    lines = run(folder, machine, EXAMINE)[-5:]  # a login script may print its own
+    lines = run(folder, machine, EXAMINE)[-5:]
     try:
         facts, links, routes = map(json.loads, lines[:3])
         machine.cards = [card(links, routes, machine.endpoint)]
@@ -95,7 +73,7 @@ def load(folder: pathlib.Path, machine: Machine, image: Image, operator_keys: li
     """Loads the image's kernel. Returns the host key that it will have."""
     with tempfile.TemporaryDirectory() as scratch:
         seed = pathlib.Path(scratch, "seed.conf")
-        seed.write_text("".join([*(f"operator-key = {key}\n" for key in operator_keys), *(f"card = {card}\n" for card in machine.cards)]), "utf-8")
+        seed.write_text(machine.seed(operator_keys), "utf-8")
         script = shlex.join(["./supervisor", "worker", "take-over", "load", image.command_line])
         return "".join(run(folder, machine, script, seed, image.folder / "vmlinuz", image.folder / "initrd")[-1:])
 

@@ -21,7 +21,7 @@ PRIVATE_LOGS = ("php-cgi", "cron", "warm-up", "access-log", "lighttpd", "spool",
 PLAIN_KEYS = """cluster voters operators gateway nameserver timeserver trusted-proxy balance database lease strict-reads drbd-timeout nfs-lease
     nfs-grace gossip-port ssh-port operator-port php-version role address address6 key disk cache prefer failback hold user names root rewrite
     https hsts requests upload workers memory total-memory cpu processes port database-size database-connections database-cpus database-memory
-    database-time mail quota nfs""".split()
+    database-time mail quota nfs network tunnel-port health-port endpoint card tunnel-key host hetzner-floating-ip""".split()
 
 
 def redact(cluster_file: str) -> str:

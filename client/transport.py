@@ -9,6 +9,7 @@ import re
 import selectors
 import shlex
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -131,9 +132,13 @@ class Transport:
                         raise connection_error(node, messages.read(1 << 16).decode("utf-8", "replace"))
                     time.sleep(0.02)
 
-    def disconnect(self, node: Node) -> None:
-        """From a node that reboots. Otherwise the next command waits until the connection times out."""
-        if master := self._masters.pop(node, None):
+    def shut_down(self, node: Node, verb: str) -> None:
+        """Sends `reboot` or `poweroff`. The node may end the command before it responds, so its complaint is only shown."""
+        self.connect(node)
+        with contextlib.suppress(Unreachable):
+            if (done := self.capture(node, [verb])).returncode != 0 and done.stderr:
+                print(printable(f"{node.name}: {verb}: {done.stderr.strip()}"), file=sys.stderr)
+        if master := self._masters.pop(node, None):  # or the next command waits until the connection times out
             master.terminate()
             master.wait()
 

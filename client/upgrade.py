@@ -33,7 +33,7 @@ def spare_slot(facts: Facts) -> str:
 
 def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, trial_s: int) -> None:
     """Returns when the node is well with that slot, in the view of another node."""
-    witness = next(other for other in transport.cluster.vms if other.role == "data" and other != node)
+    observer = next(other for other in transport.cluster.vms if other.role == "data" and other != node)
     why = "It never responded with the new image; its console may say why"
 
     def is_well() -> bool:
@@ -44,7 +44,7 @@ def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, tria
         if facts["running"] != slot:
             return False
         why = f"With the new image, its last report was:\n{transport.capture(node, ['why']).stdout.strip()}"
-        waiting.require_ready(transport, witness, [node.name])
+        waiting.require_ready(transport, observer, [node.name])
         if failed := [row["name"] for row in waiting.ask(transport, node, "status")["services"] if row["state"] in ("failed", "backoff")]:
             raise ClientError(f"{node.name}: {failed[0]} has failed")
         return True
@@ -66,9 +66,7 @@ def boot_trial(transport: Transport, node: Node, slot: str, trial_s: int, pause_
             transport.capture(node, ["undrain"])
         raise
     say(f"{node.name}: booting slot {slot}")
-    with contextlib.suppress(ClientError):  # a node that shuts down may not respond
-        transport.call(node, ["reboot"])
-    transport.disconnect(node)
+    transport.shut_down(node, "reboot")
 
 
 def upgrade_node(transport: Transport, node: Node, target: str, image: images.Image | None, trial_s: int, pause_s: int) -> None:
@@ -90,13 +88,10 @@ def upgrade_node(transport: Transport, node: Node, target: str, image: images.Im
 def examine(transport: Transport) -> dict[Node, Facts]:
     """In the order of the upgrade: the data nodes come last."""
     nodes = sorted(transport.cluster.vms, key=lambda node: (node.role == "data", node.role == "php"))
-    try:
-        waiting.require_redundancy(transport)
-        for node in nodes:
-            if sum(other.role == node.role for other in nodes) < 2:
-                raise ClientError(f"{node.name} is the only {node.role} node")
-    except ClientError as error:
-        raise ClientError(f"the cluster cannot spare a node now: {error}") from None
+    waiting.require_spare(transport)
+    for node in nodes:
+        if node.role != "witness" and sum(other.role == node.role for other in nodes) < 2:
+            raise ClientError(f"the cluster cannot spare a node now: {node.name} is the only {node.role} node")
     facts = {node: waiting.ask(transport, node, "machine") for node in nodes}
     if others := [node.name for node in nodes if not {facts[node]["running"], facts[node]["permanent"]} <= {"a", "b"}]:
         raise ClientError(f"{others[0]} was not booted from a disk image: upgrade it by hand, as OPERATE.md describes")

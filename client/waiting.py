@@ -38,8 +38,8 @@ def ask(transport: Transport, node: Node, verb: str) -> Any:
     return response
 
 
-def require_ready(transport: Transport, witness: Node, names: list[str]) -> None:
-    states = {member["name"]: "unknown" if member["stale"] else health.state_of(member) for member in ask(transport, witness, "members")}
+def require_ready(transport: Transport, observer: Node, names: list[str]) -> None:
+    states = {member["name"]: "unknown" if member["stale"] else health.state_of(member) for member in ask(transport, observer, "members")}
     if late := [f"{name} is {states.get(name, 'unknown')}" for name in names if states.get(name) != "ready"]:
         raise ClientError(", ".join(late))
 
@@ -53,3 +53,11 @@ def require_redundancy(transport: Transport, names: list[str] | None = None) -> 
             raise ClientError(f"{problem.text}: {text}")
         if free := [lease["name"] for lease in ask(transport, node, "lease") if not lease["holder"]]:
             raise ClientError(f"no node holds the address {free[0]}")
+
+
+def require_spare(transport: Transport) -> None:
+    """Before a step that may cost a node."""
+    try:
+        require_redundancy(transport)
+    except ClientError as error:
+        raise ClientError(f"the cluster cannot spare a node now: {error}") from None

@@ -178,17 +178,16 @@ static bool is_text(const uint8_t *word, size_t length, const char *text)
 	return strlen(text) == length && memcmp(word, text, length) == 0;
 }
 
-/* A role that may be a client at all: data nodes have the filesystem itself. */
-static bool is_client_role(const char *role)
+bool exports_admit_role(const char *role)
 {
-	return strcmp(role, "data") != 0;
+	return strcmp(role, "data") != 0 && strcmp(role, "witness") != 0;
 }
 
 static bool is_client_domain(const struct exports *exports, const uint8_t *domain, size_t length)
 {
 	for (size_t i = 0; i < exports->cluster->node_count; i++) {
 		const char *role = exports->cluster->node[i].role;
-		if (is_client_role(role) && is_text(domain, length, role))
+		if (exports_admit_role(role) && is_text(domain, length, role))
 			return true;
 	}
 	return false;
@@ -213,7 +212,7 @@ static bool answer_client(const struct exports *exports, struct reader *reader, 
 		return true;
 	for (size_t i = 0; i < exports->cluster->node_count; i++) {
 		const struct cluster_node *node = &exports->cluster->node[i];
-		if (node->address.address.s_addr == parsed.s_addr && is_client_role(node->role))
+		if (node->address.address.s_addr == parsed.s_addr && exports_admit_role(node->role))
 			put_plain(answer, node->role);
 	}
 	return true;

@@ -39,6 +39,8 @@ struct exports_line {
 	size_t length;
 };
 
+/* Whether it may be a client at all. Data nodes have the filesystem, and a witness needs none. */
+bool exports_admit_role(const char *role);
 /* Name of the folder under /proc/net/rpc. */
 const char *exports_cache_name(enum exports_cache cache);
 /*

@@ -60,7 +60,7 @@ static bool is_client_role(const struct cluster *cluster, size_t node)
 	for (size_t i = 0; i < node; i++)
 		if (strcmp(cluster->node[i].role, role) == 0)
 			return false; /* it had its turn */
-	return strcmp(role, "data") != 0;
+	return exports_admit_role(role);
 }
 
 /* What the kernel knows of one share is replaced by the answer that counts now. */

@@ -6,8 +6,20 @@
 #include "services/operator/feature.h"
 #include "services/settings/current.h"
 #include "services/settings/feature.h"
+#include "services/vm/feature.h"
 #include "src/base/json.h"
 #include "src/cli/client.h"
+
+static void print_host_warnings(const struct cluster *cluster, bool *first)
+{
+	static struct config_report warnings;
+
+	vm_feature.warn(cluster, &warnings);
+	json_open(first, "host_warnings", '[');
+	for (size_t i = 0; i < warnings.count && i < CONFIG_FINDINGS_MAX; i++)
+		json_string(first, NULL, warnings.finding[i]);
+	json_close(first, ']');
+}
 
 static void print_json(const struct cluster *cluster, const char *text)
 {
@@ -27,11 +39,14 @@ static void print_json(const struct cluster *cluster, const char *text)
 		json_string(&first, "address", inet_ntoa(node->address.address));
 		if (node->endpoint.s_addr)
 			json_string(&first, "endpoint", inet_ntoa(node->endpoint));
+		if (vm_host(cluster, node))
+			json_string(&first, "host", vm_host(cluster, node));
 		json_bool(&first, "votes", node->voter);
 		json_bool(&first, "operates", node->operates);
 		json_close(&first, '}');
 	}
 	json_close(&first, ']');
+	print_host_warnings(cluster, &first);
 	json_string(&first, "text", text);
 	json_close(&first, '}');
 }

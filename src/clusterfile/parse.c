@@ -134,7 +134,8 @@ const struct key own_top_keys[] = {
 
 const struct key own_node_keys[] = {
 	{"role", "required",
-	 "`data`, `php`, `web`, `host` or a role of your own; selects the profile of that name",
+	 "`data`, `php`, `web`, `witness`, `host` or a role of your own; selects the profile of "
+	 "that name",
 	 REQUIRED, KIND_NAME, .at = AT_NODE(role)},
 	{"address", "required", "IPv4 address of the node, with its prefix length", REQUIRED,
 	 KIND_NETWORK, .at = AT_NODE(address)},

@@ -1,9 +1,10 @@
-"""What `cluster create` and `node` decide before they touch a machine. tests/vm/test_rented.py has the machines."""
+"""What `cluster create` and `node` decide before they touch a machine. tests/vm has the machines."""
 
 import dataclasses
 import hashlib
 import importlib
 import json
+import re
 import subprocess
 import sys
 import types
@@ -16,6 +17,7 @@ from test_manual import TOP, blocks
 
 KEY = "operator-key = admin ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43 + "\n"
 EXAMPLE = blocks("INSTALL.md", "Create the cluster")[1] + KEY
+OWN = blocks("OWN-HOSTS.md", "Create the cluster")[1] + KEY
 
 
 @pytest.fixture
@@ -43,7 +45,8 @@ def refusal(client, call, *arguments):
     return str(raised.value)
 
 
-@pytest.mark.parametrize("more", ["", "web-address = 203.0.113.80\noperator-from = 198.51.100.0/24, 192.0.2.200\nnameserver = 10.77.0.2\n"])
+@pytest.mark.parametrize("more", ["", "witness = w\nweb-address = 203.0.113.80\n"
+                                      "operator-from = 198.51.100.0/24, 192.0.2.200\nnameserver = 10.77.0.2\n"])
 def test_the_file_of_the_manual_gives_a_cluster_whose_services_compile(client, tmp_path, more):
     (tmp_path / "cluster.conf").write_text(text := planned(client, EXAMPLE + more))
     done = subprocess.run([BINARY, "check", tmp_path, f"--accounts={TOP}/image/root/common/etc"], capture_output=True, text=True)
@@ -93,6 +96,45 @@ def test_a_node_is_added_replaced_and_removed_and_nothing_else_changes(client):
     last = client.clusters.summarize(text, "")["nodes"][-1]
     assert (last["name"], last["address"], last["endpoint"]) == ("php3", "10.77.0.23", "192.0.2.31") and first.key not in text
     assert client.cluster_file.remove_node(text, "php3", "php1") == before
+
+
+@pytest.mark.parametrize("moved, expected", [({}, []), ({"witness": "203.0.113.2"}, ["2 of 3 voters"]), ({"php2": "203.0.113.2"}, ["all php nodes"]),
+                                             ({"data1": "Big", "data2": '"big"'}, ["2 of 3 voters", "all data nodes"])])
+def test_check_warns_if_the_loss_of_one_host_stops_the_sites(client, tmp_path, moved, expected):
+    text = planned(client, OWN)
+    for node, host in moved.items():
+        text = client.cluster_file.set_host(text, node, host)
+    (tmp_path / "cluster.conf").write_text(text)
+    done = subprocess.run([BINARY, "check", tmp_path, f"--accounts={TOP}/image/root/common/etc"], capture_output=True, text=True)
+    assert done.returncode == 0 and re.findall("this host has (.*):", done.stderr) == expected, done.stderr
+
+
+@pytest.mark.parametrize("old, new, message", [
+    ("witness = 203.0.113.4", "witness = 203.0.113.2", "other than the first two"),
+    (" 203.0.113.3", "", "expected two or more different ones"),
+    ("br0", "br0'/><x", "hosting.conf:4: bridge: found"),
+    (".41/24", ".41", "expected an address with its prefix length"),
+    (".41/24", ".250/24", "found no address for web2"),
+    ("100G", "100", 'data-disk: found "100", expected a size'),
+    ("gateway", "#", 'found no key "gateway"'),
+    ("site =", "web = x y\nsite =", "either rented machines or `hosts`"),
+])
+def test_a_mistake_about_own_hosts_is_named(client, old, new, message):
+    assert message in refusal(client, planned, client, OWN.replace(old, new))
+
+
+def test_a_host_name_from_a_compromised_node_does_not_reach_a_shell(client):
+    for host in ("-oProxyCommand", "a$(b)", "a b"):
+        text = client.cluster_file.set_host(planned(client, OWN), "web1", host)
+        assert "expected an IPv4 address or a host name" in refusal(client, client.clusters.summarize, text, "cluster.conf")
+
+
+def test_a_new_vm_gets_an_address_that_nothing_else_has(client, tmp_path):
+    summary = client.clusters.summarize(planned(client, OWN.replace(".41/", ".73/").replace("100G", "1.5 TB")), "")
+    hosts = client.hosts.Hosts(tmp_path, client.create.read_order("hosting.conf").vms)
+    assert hosts.plan.data_mib("data") == 1536 << 10
+    assert client.members.new_machine(summary, hosts, "witness", "witness", "x").endpoint == "203.0.113.81"
+    assert "runs on your own hosts" in refusal(client, client.members.new_machine, summary, None, "php3", "php", "x")
 
 
 def disk(name, mib, content):

@@ -110,7 +110,7 @@ def test_the_first_cluster_file_and_its_config_disks_are_right(tmp_path):
     """As printed. The other nodes' sections, which the page leaves to its reader, are made like the one that it shows."""
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "supervisor").symlink_to(BINARY)
-    keys, cluster, disks = blocks("OWN-HOSTS.md", "Cluster file and config disks")
+    keys, cluster, disks = blocks("BY-HAND.md", "Cluster file and config disks")
 
     def run(commands):
         subprocess.run(["bash", "-e"], input=commands.replace("/srv/vm", str(tmp_path)), text=True, cwd=tmp_path, check=True,

@@ -69,6 +69,8 @@ static const char *ask(enum exports_cache cache, const char *question)
 static void only_nodes_that_need_it_are_clients(void **state)
 {
 	(void)state;
+	add_node("witness", "witness", "10.77.0.13");
+	assert_string_equal(ask(EXPORTS_CLIENT, "nfsd 10.77.0.13\n"), "nfsd 10.77.0.13" FOR_EVER);
 	assert_string_equal(ask(EXPORTS_CLIENT, "nfsd 10.77.0.21\n"),
 			    "nfsd 10.77.0.21" FOR_EVER " php");
 	assert_string_equal(ask(EXPORTS_CLIENT, "nfsd 10.77.0.31\n"),

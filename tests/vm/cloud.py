@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import threading
+import time
 
 from nodes import BUILD, TOP, wait_for
 
@@ -39,6 +40,13 @@ def address_of(number):
 
 def mac_of(number):
     return f"52:54:00:cc:00:{number}"
+
+
+def host_key(address, port):
+    """Waits for an SSH server."""
+    words = ["ssh-keyscan", "-T", "20", "-t", "ed25519", "-p", str(port), address]
+    found = wait_for(f"sshd at {address}", lambda: time.sleep(1) or subprocess.run(words, capture_output=True, text=True).stdout, BOOT_S)
+    return found.strip().partition(" ")[2]
 
 
 def stock_debian():
@@ -125,10 +133,13 @@ class Server:
         return self.console.read_text(errors="replace") if self.console.exists() else ""
 
     def host_key(self, port):
-        """Waits for an SSH server."""
-        words = ["ssh-keyscan", "-T", "20", "-t", "ed25519", "-p", str(port), self.address]
-        found = wait_for(f"sshd at {self.address}", lambda: self.off.wait(1) or subprocess.run(words, capture_output=True, text=True).stdout, BOOT_S)
-        return found.strip().partition(" ")[2]
+        return host_key(self.address, port)
+
+    def discard(self):
+        self.cut_power()
+        print(f"--- console of {self.address}\n{self.said()[-3000:]}")
+        for disk in self.disks:
+            disk.unlink(missing_ok=True)
 
 
 class Cloud:
@@ -171,7 +182,8 @@ class Cloud:
         run("/usr/sbin/nft", "-f", "-",
             input=f"flush ruleset\ntable ip cloud {{\nchain path {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n")
 
-    def make_network(self):
+    @contextlib.contextmanager
+    def network(self):
         for name, value in (("ipv4/ip_forward", "1"), ("ipv4/conf/default/rp_filter", "1"), ("ipv4/conf/all/rp_filter", "1")):
             pathlib.Path("/proc/sys/net", name).write_text(value)
         lines = ["link set lo up", *(f"address add {address}/32 dev lo" for address in (GATEWAY, OPERATOR, METADATA))]
@@ -180,10 +192,15 @@ class Cloud:
                       f"route add {address_of(number)} dev tap{number} src {OPERATOR}"]
         run("ip", "-batch", "-", input="\n".join(lines) + "\n")
         self.drop()
-        return subprocess.Popen(["/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--pid-file", "--leasefile-ro",
+        dhcp = subprocess.Popen(["/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--pid-file", "--leasefile-ro",
                                  f"--dhcp-range={address_of(0)},static,255.255.255.0", "--dhcp-option=option:netmask,255.255.255.255",
                                  f"--dhcp-option=option:classless-static-route,{GATEWAY}/32,0.0.0.0,0.0.0.0/0,{GATEWAY}", "--dhcp-authoritative",
                                  *(f"--dhcp-host={mac_of(number)},{address_of(number)}" for number in NUMBERS)])
+        try:
+            yield
+        finally:
+            dhcp.kill()
+            dhcp.wait()
 
     @contextlib.contextmanager
     def open(self):
@@ -191,12 +208,9 @@ class Cloud:
         with open("/proc/thread-self/ns/net") as outside, contextlib.ExitStack() as stack:
             assert libc.unshare(CLONE_NEWNET) == 0
             stack.callback(libc.setns, outside.fileno(), CLONE_NEWNET)
-            stack.callback(stack.enter_context(self.make_network()).kill)
+            stack.enter_context(self.network())
             try:
                 yield self
             finally:
                 for server in self.servers:
-                    server.cut_power()
-                    print(f"--- console of {server.address}\n{server.said()[-3000:]}")
-                    for disk in server.disks:
-                        disk.unlink(missing_ok=True)
+                    server.discard()

@@ -12,7 +12,7 @@ import sys
 import pytest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "chaos"))
-pytest.register_assert_rewrite("nodes", "lone", "disks")
+pytest.register_assert_rewrite("nodes", "lone", "disks", "hosting")
 import lone  # noqa: E402
 import nodes  # noqa: E402
 

@@ -1,55 +1,28 @@
 """Six rented machines with Debian become a cluster, by the commands of INSTALL.md. The tests are one story, in order."""
 
 import contextlib
-import http.client
-import json
 import os
 import selectors
 import signal
 import socket
 import subprocess
-import threading
 import time
 
 import pytest
 
 from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, run, stock_debian
+from hosting import CREATE, SECRET, SITE, Hosting, get, packets_during
 from nodes import wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 
-SITE, SECRET = "example.org", "only-inside-the-tunnel"
 MACHINES = {"data1": (11, {}), "data2": (12, {"second_disk": True}), "php1": (14, {}), "php2": (16, {}),
             "web1": (13, {"memory_mib": 512}), "web2": (15, {"memory_mib": 512, "serial": False})}
-PAGES = {
-    "index.php": f"""<?php
-        $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));
-        if ($n = (int)($_GET['n'] ?? 0)) {{
-            $db->query("REPLACE INTO notes VALUES ($n, '{SECRET}')");
-            $file = fopen("note-$n", 'w');
-            if (!fwrite($file, '{SECRET}') || !fsync($file)) http_response_code(500);
-        }} else {{
-            $db->query('CREATE TABLE IF NOT EXISTS notes (n INT PRIMARY KEY, note TEXT)');
-            foreach ($db->query('SELECT * FROM notes') as $row)
-                if (@file_get_contents("note-$row[n]") === $row['note']) echo "$row[n] ";
-        }}""",
-    "reach.php": "<?php echo @fsockopen($_GET['host'], (int)$_GET['port'], $code, $text, 20) ? 'open' : 'closed';",
-}
 
 
-def get(address, path, port=80, timeout=120):
-    with contextlib.closing(http.client.HTTPConnection(address, port, timeout=timeout)) as connection:
-        try:
-            connection.request("GET", path, headers={"Host": SITE})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-        except (OSError, http.client.HTTPException) as error:
-            return 0, repr(error)
-
-
-class Hosting:
+class Rented(Hosting):
     def __init__(self, cloud):
-        self.cloud, self.acknowledged, self.number = cloud, set(), 0
+        super().__init__(cloud)
         cloud.use_key("hosting", stock_debian() / "key")
         self.servers = {name: cloud.rent(number, stock_debian() / "disk", **options) for name, (number, options) in MACHINES.items()}
         for server in self.servers.values():
@@ -61,51 +34,12 @@ class Hosting:
             lines.append(f"{role} = " + " ".join(self.servers[name].address for name in roles.get(role, (role + "1", role + "2"))))
         (self.cloud.folder / "hosting.conf").write_text("\n".join(lines))
 
-    def do(self, *words, **options):
-        return self.cloud.supervisor("-H", "hosting", *words, **options)
-
-    def facts(self, name):
-        return json.loads(self.do("--node", name, "machine", "--json").stdout)
-
-    def wait_whole(self):
-        wait_for("a healthy cluster", lambda: self.do("status", code=None).returncode == 0 or time.sleep(10), BOOT_S)
-
     def page(self, path):
         """As a load balancer does."""
         for server in (self.servers["web1"], self.servers["web2"]):
             if get(server.address, "/", 7980, timeout=10)[0] == 200:
                 return get(server.address, path)
         return 0, "no web node is ready"
-
-    def write(self):
-        self.number += 1
-        status, body = self.page(f"/?n={self.number}")
-        if status == 200:
-            self.acknowledged.add(self.number)
-        return status, body
-
-    def serves_and_has_lost_nothing(self):
-        wait_for("a page that writes", lambda: self.write()[0] == 200 or time.sleep(1), BOOT_S)
-        assert self.acknowledged <= set(map(int, self.page("/")[1].split()))
-
-    @contextlib.contextmanager
-    def no_request_fails(self):
-        over, responses = threading.Event(), []
-
-        def client():
-            while not over.wait(2):
-                responses.append((*self.write(), time.strftime("%T")))
-
-        thread = threading.Thread(target=client)
-        thread.start()
-        try:
-            yield
-        finally:
-            over.set()
-            thread.join()
-        print(f"{len(responses)} requests")
-        assert responses and not (failed := [response for response in responses if response[0] != 200]), responses and failed
-        self.serves_and_has_lost_nothing()
 
 
 @pytest.fixture(scope="module")
@@ -120,10 +54,7 @@ def hosting(tmp_path_factory):
     for role in ("data", "php"):
         (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
     with cloud.open():
-        yield Hosting(cloud)
-
-
-CREATE = ("cluster", "create", "hosting.conf", "--images", "images")
+        yield Rented(cloud)
 
 
 def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(hosting):
@@ -147,22 +78,12 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
                 os.killpg(first.pid, signal.SIGKILL)
     assert f"http://{hosting.servers['web1'].address}/" in cloud.supervisor(*CREATE, "--yes").stdout
     assert "exists already" in cloud.supervisor(*CREATE, "--yes", code=1).stderr
-    (cloud.folder / "site").mkdir(exist_ok=True)
-    for name, text in PAGES.items():
-        (cloud.folder / "site" / name).write_text(text)
-    hosting.do("fill", SITE, "site")
-    wait_for("the site's database", lambda: hosting.page("/") == (200, "") or time.sleep(1), BOOT_S)
-    hosting.serves_and_has_lost_nothing()
+    hosting.fill()
 
 
 def test_the_provider_sees_no_file_content_and_no_sql(hosting):
-    between, nodes = [], {socket.inet_aton(server.address) for server in hosting.servers.values()}
-    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x0800)) as capture:
-        writer = threading.Thread(target=hosting.serves_and_has_lost_nothing)
-        writer.start()
-        while writer.is_alive():
-            if {(packet := capture.recv(1 << 16))[12:16], packet[16:20]} <= nodes:
-                between.append(packet)
+    nodes = {socket.inet_aton(server.address) for server in hosting.servers.values()}
+    between = [packet for packet in packets_during(hosting.serves_and_has_lost_nothing) if {packet[12:16], packet[16:20]} <= nodes]
     assert {(packet[9], int.from_bytes(packet[22:24])) for packet in between} == {(socket.IPPROTO_UDP, 7946), (socket.IPPROTO_UDP, 7948)}
     assert not any(SECRET.encode() in packet for packet in between)
 
