@@ -30,7 +30,8 @@ PROGRAM = "/opt/sandbox"  # of a filesystem that only they see
 FORK, EXEC = 1, 2
 
 # What of services/php-cgi/php-cgi@.service is no cage; and what cluster.conf would say of the share.
-NO_CAGE = ("description", "kind", "instances", "prefork", "start", "listen", "listen-from", "requires", "wants", "ready", "environment",
+NO_CAGE = ("description", "kind", "instances", "prefork", "start", "listen", "listen-from", "defer-accept",
+           "requires", "wants", "ready", "environment",
            "restart", "restart-delay", "restart-delay-max", "healthy-after", "stop-timeout", "memory-max", "pids-max", "oom-score")
 SHARE = {"%{share.user}": "800", "%{share.seccomp}": "@php", " %{share.programs}": "", "/srv/%i": "/srv"}
 

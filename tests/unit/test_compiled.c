@@ -170,8 +170,9 @@ static void test_each_shipped_profile_arrives_without_its_sites(void **state)
 	size_t profiles = 0;
 
 	(void)state;
-	config_file("cluster.conf",
-		    CLUSTER_CONF "[node host1]\nrole = host\naddress = 10.77.0.1/24\nkey = none\n");
+	config_file("cluster.conf", CLUSTER_CONF
+		    "[node host1]\nrole = host\naddress = 10.77.0.1/24\nkey = none\n"
+		    "[node witness1]\nrole = witness\naddress = 10.77.0.2/24\nkey = none\n");
 	config_file("node.conf", "name = data1\nsecret-key = " KEY_SECRET_1 "\n");
 	for (size_t i = 0; i < embedded_file_count; i++) {
 		char profile[NAME_BYTES], node[NAME_BYTES + 1];

@@ -837,7 +837,9 @@ static void the_built_in_profiles_load(void **state)
 	config_file("passwd", PASSWD);
 	config_file("group", GROUP);
 	config_file("cluster.conf", CLUSTER_CONF "[node host1]\nrole = host\n"
-						 "address = 10.77.0.254/24\nkey = none\n");
+						 "address = 10.77.0.254/24\nkey = none\n"
+						 "[node witness1]\nrole = witness\n"
+						 "address = 10.77.0.253/24\nkey = none\n");
 	memset(&config_report, 0, sizeof(config_report));
 	config_check(&source, &config_report, &warnings, &summary);
 	for (size_t i = 0; i < config_report.count && i < CONFIG_FINDINGS_MAX; i++)
