@@ -18,17 +18,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A connection of this node's, from /proc/net/tcp. Ports in host order. */
-struct moved_connection {
-	struct in_addr local, remote;
-	uint16_t local_port, remote_port;
-	bool established;
-	unsigned tries; /* of its last packet, none of which was acknowledged */
-};
-
-/* One line of /proc/net/tcp; false: it is none (its first line). */
-bool moved_read(const char *line, struct moved_connection *connection);
-
 /* A socket that hears ARP on the interface that holds `own`; -1 with a message printed. */
 int moved_listen(struct in_addr own);
 /* Takes what has come; whether `server` was announced. */

@@ -49,7 +49,6 @@
 #define MOUNT_TIMEOUT_MS   15000
 #define UMOUNT_TIMEOUT_MS  4000
 #define UMOUNT_FORCE_MS	   2000
-#define SILENCE_MS	   6000 /* without a response: a web node suspends the site */
 #define REPEATED_MS	   200	/* an announcement so soon after another one is the same */
 #define LOG_EVERY_TRIES	   20
 
@@ -263,9 +262,8 @@ static void server_announced(struct server_probe *probe, struct in_addr server, 
 	if (loop_now_ms() < *last_ms + REPEATED_MS)
 		return;
 	*last_ms = loop_now_ms();
-	const bool moved = moved_cut(server, NFS_PORT) > 0;
-	silence_announced(silence, moved, *last_ms);
-	if (moved)
+	silence_announced(silence, *last_ms);
+	if (moved_cut(server, NFS_PORT) > 0)
 		log_info("%s has moved: connecting anew", inet_ntoa(server));
 	if (server_probe_ask(probe))
 		log_info("%s is announced: asking anew", inet_ntoa(server));
@@ -315,7 +313,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
 	uint64_t announced_ms = 0;
-	struct silence silence = {.since_ms = probe->heard_ms};
+	struct silence silence = {probe->heard_ms, probe->heard_ms};
 	const int arp = moved_listen(own);
 
 	while (!stuck) {
@@ -346,7 +344,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 		if (heard < 0)
 			break;
 		if (heard > 0)
-			silence = (struct silence){.since_ms = probe->heard_ms};
+			silence = (struct silence){probe->heard_ms, probe->heard_ms};
 		if (heard > 0 && silent) {
 			log_info("%s: its server answers again", mounted->directory);
 			worker_status("mounted");

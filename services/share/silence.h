@@ -2,25 +2,23 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_SILENCE_H
 #define SUPERVISOR_SERVICES_SHARE_SILENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
-/* A response resets it, with its own time. */
+#define SILENCE_MS 6000 /* without a response: a web node suspends the site */
+
 struct silence {
-	uint64_t since_ms;
-	bool announced, moved;
+	uint64_t heard_ms; /* the last response */
+	uint64_t since_ms; /* that, or an announcement after it */
 };
 
 /*
- * A new server gets its own time. The old one may have announced itself just before, so a connection
- * that had to be cut (`moved`) counts again. Each counts once: a stuck server keeps announcing.
+ * A new server gets its own time, also if the old one has announced itself just before. Late
+ * announcements do not count: a stuck server keeps sending them.
  */
-static inline void silence_announced(struct silence *silence, bool moved, uint64_t now_ms)
+static inline void silence_announced(struct silence *silence, uint64_t now_ms)
 {
-	if (!silence->announced || (moved && !silence->moved))
+	if (now_ms - silence->heard_ms < SILENCE_MS)
 		silence->since_ms = now_ms;
-	silence->announced = true;
-	silence->moved |= moved;
 }
 
 #endif

@@ -15,6 +15,7 @@
 
 struct found {
 	struct in_addr address;
+	uint8_t retransmits; /* at least */
 	size_t count;
 	struct inet_diag_sockid id[FOUND_MAX];
 };
@@ -24,7 +25,8 @@ static void keep(const struct tcp_connection *connection, void *context)
 	const struct inet_diag_sockid *id = &connection->message.id;
 	struct found *found = context;
 
-	if (found->count < FOUND_MAX && id->idiag_dst[0] == found->address.s_addr)
+	if (found->count < FOUND_MAX && id->idiag_dst[0] == found->address.s_addr &&
+connection->info.tcpi_retransmits >= found->retransmits)
 		found->id[found->count++] = *id;
 }
 
@@ -59,14 +61,9 @@ static int abort_found(struct netlink *netlink, const struct found *found)
 	return aborted;
 }
 
-int tcp_abort(struct in_addr address, uint16_t port, bool unanswered)
+static int abort_all(struct in_addr address, uint16_t port, uint32_t states, uint8_t retransmits)
 {
 	static struct found found;
-	const uint32_t states =
-		1u << TCP_LOOK_SYN_SENT |
-		(unanswered ? 0
-			    : 1u << TCP_LOOK_ESTABLISHED | 1u << TCP_LOOK_FIN_WAIT1 |
-				      1u << TCP_LOOK_CLOSE_WAIT);
 	struct netlink netlink;
 	int aborted = 0, round;
 
@@ -74,6 +71,7 @@ int tcp_abort(struct in_addr address, uint16_t port, bool unanswered)
 	if (netlink.fd < 0)
 		return -1;
 	found.address = address;
+	found.retransmits = retransmits;
 	for (int i = 0; i < ROUNDS; i++) {
 		found.count = 0;
 		round = tcp_look(&netlink, AF_INET, states, port, keep, &found) < 0
@@ -90,4 +88,20 @@ int tcp_abort(struct in_addr address, uint16_t port, bool unanswered)
 	netlink_close(&netlink);
 	errno = saved;
 	return aborted;
+}
+
+int tcp_abort(struct in_addr address, uint16_t port, bool unanswered)
+{
+	const uint32_t states =
+		1u << TCP_LOOK_SYN_SENT |
+		(unanswered ? 0
+			    : 1u << TCP_LOOK_ESTABLISHED | 1u << TCP_LOOK_FIN_WAIT1 |
+				      1u << TCP_LOOK_CLOSE_WAIT);
+
+	return abort_all(address, port, states, 0);
+}
+
+int tcp_abort_retransmitting(struct in_addr address, uint16_t port)
+{
+	return abort_all(address, port, 1U << TCP_LOOK_ESTABLISHED, 1);
 }

@@ -17,6 +17,8 @@
  * been answered. Returns how many were ended, -1 with errno.
  */
 int tcp_abort(struct in_addr address, uint16_t port, bool unanswered);
+/* The same for established connections whose last segment has timed out. */
+int tcp_abort_retransmitting(struct in_addr address, uint16_t port);
 
 /* For who knows which: the kernel's end of it. netlink->fd is -1 with errno if there is none;
  * closed by netlink_close(). */

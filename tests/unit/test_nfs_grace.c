@@ -2,8 +2,8 @@
  * When a grace period may end early: when nobody is left to wait for who may still come. Guards
  * against both ways of getting it wrong: a dead machine that keeps all others from their locks for
  * the whole period, and a living one whose lock is given away because it was not waited for.
- * And: which connections of a client are ended when its server has moved, which ones its old server
- * still has something to read from, and how long the kernel has not heard of a client.
+ * And: which connections an old server still has something to read from, and
+ * how long the kernel has not heard of a client.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,6 @@
 #include "services/nfsd/grace.h"
 #include "services/nfsd/finish.h"
 #include "services/nfsd/gone.h"
-#include "services/share/moved.h"
 
 enum { PHP1, PHP2, WEB1 };
 
@@ -158,33 +157,6 @@ static void all_have_reclaimed_is_the_kernels_to_see(void **state)
 }
 
 /* As Linux 6.1 writes them. */
-static void lines_of_the_kernels_table_of_connections(void **state)
-{
-	struct moved_connection c;
-
-	(void)state;
-	assert_false(
-		moved_read("  sl  local_address rem_address   st tx_queue rx_queue tr tm->when "
-			   "retrnsmt   uid  timeout inode",
-			   &c));
-	assert_false(moved_read("", &c));
-	assert_false(moved_read("   0: 15004D0A:031F", &c));
-	assert_true(moved_read("   3: 15004D0A:031F 65004D0A:0801 01 000000B4:00000000 01:00000021 "
-			       "00000002     0        0 12345 4 ffff8880 20 4 30 10 -1",
-			       &c));
-	assert_string_equal(inet_ntoa(c.local), "10.77.0.21");
-	assert_int_equal(c.local_port, 799);
-	assert_string_equal(inet_ntoa(c.remote), "10.77.0.101");
-	assert_int_equal(c.remote_port, 2049);
-	assert_true(c.established);
-	assert_int_equal(c.tries, 2);
-	assert_true(moved_read("   4: 15004D0A:031F 65004D0A:0801 02 00000001:00000000 01:00000064 "
-			       "00000000     0        0 0 2 0",
-			       &c));
-	assert_false(c.established);
-	assert_int_equal(c.tries, 0);
-}
-
 /* What has been sent and not been acknowledged (the first number) is not to be read. */
 static void what_a_server_has_not_read(void **state)
 {
@@ -304,7 +276,6 @@ int main(void)
 		cmocka_unit_test_setup(a_stranger_is_waited_for, set_up),
 		cmocka_unit_test_setup(without_a_grace_period_there_is_nothing_to_end, set_up),
 		cmocka_unit_test_setup(all_have_reclaimed_is_the_kernels_to_see, set_up),
-		cmocka_unit_test(lines_of_the_kernels_table_of_connections),
 		cmocka_unit_test(what_a_server_has_not_read),
 		cmocka_unit_test(which_answers_have_not_arrived),
 		cmocka_unit_test(how_long_a_client_is_silent),
