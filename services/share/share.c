@@ -49,7 +49,7 @@
 #define MOUNT_TIMEOUT_MS   15000
 #define UMOUNT_TIMEOUT_MS  4000
 #define UMOUNT_FORCE_MS	   2000
-#define REPEATED_MS	   200	/* an announcement so soon after another one is the same */
+#define REPEATED_MS	   200 /* an announcement so soon after another one is the same */
 #define LOG_EVERY_TRIES	   20
 
 static void sleep_ms(int ms)

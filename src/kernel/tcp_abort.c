@@ -26,7 +26,7 @@ static void keep(const struct tcp_connection *connection, void *context)
 	struct found *found = context;
 
 	if (found->count < FOUND_MAX && id->idiag_dst[0] == found->address.s_addr &&
-connection->info.tcpi_retransmits >= found->retransmits)
+	    connection->info.tcpi_retransmits >= found->retransmits)
 		found->id[found->count++] = *id;
 }
 
