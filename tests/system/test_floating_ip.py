@@ -12,10 +12,11 @@ from lease_cluster import LeaseCluster
 from supervised import BINARY, SANITIZED, TOP, wait_for
 from test_https import of, own_pair
 from test_sandbox import NOTHING
+from unpacked import needs_programs
 
 import hetzner  # lease_cluster has added its folder
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="needs root, and the shipped program in its sandbox")
+pytestmark = [needs_programs, pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="needs root, and the shipped program in its sandbox")]
 
 NODES = {"data1": "data", "data2": "data", "web1": "web", "web2": "web", "witness": "witness"}
 WEB1, WEB2 = 41, 42
