@@ -127,7 +127,8 @@ def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, 
         raise ClientError(f"{source}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
     folder.mkdir(0o700, parents=True, exist_ok=True)
     replace(pinned, "".join(f"{name} {keys[name]}\n" for name in vms))
-    replace(folder / "cluster.json", json.dumps({key: value for key, value in summary.items() if key != "text"}, indent=1) + "\n")
+    kept = {key: value for key, value in summary.items() if key not in ("text", "host_warnings")}
+    replace(folder / "cluster.json", json.dumps(kept, indent=1) + "\n")
     return load(str(folder))
 
 

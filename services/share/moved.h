@@ -15,7 +15,6 @@
 
 #include <netinet/in.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 /* A socket that hears ARP on the interface that holds `own`; -1 with a message printed. */

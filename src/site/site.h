@@ -30,7 +30,7 @@ struct cluster_share {
 	bool nearest;	  /* each node has its own file server: cluster_share_address() */
 	uint32_t user;	  /* uid and gid that own its files and run its pages */
 	uint16_t port;	  /* TCP port of its PHP workers on each php node */
-	const char *only; /* the one role that may mount it; NULL: all but data */
+	const char *only; /* the one role that may mount it; NULL: every client role */
 	uint16_t id;
 	struct key_values settings;
 };
