@@ -413,7 +413,7 @@ const struct key service_keys[] = {
 	{"listen-from", "any",
 	 "IPv4 addresses that may reach the `listen` sockets; `root` adds 127.0.0.1 with a port "
 	 "below 1024",
-	 NO_GROUP, .service = set_listen_from},
+	 NO_GROUP | LISTS, .service = set_listen_from},
 	{"listen-group", "none",
 	 "group whose members may connect to the service's Unix sockets, instead of the service's "
 	 "user",

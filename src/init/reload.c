@@ -17,6 +17,7 @@
 #include "src/init/reload_plan.h"
 #include "src/init/verify.h"
 #include "src/machine/machine.h"
+#include "src/process/admission.h"
 
 static struct reload_outcome outcome; /* of the last attempt */
 
@@ -181,6 +182,17 @@ static void begin_new(struct supervisor *sv, uint16_t index, bool wanted)
 	sv->instance[index]->arrives = true;
 }
 
+/* Makes the sockets of `old` admit those of `new`. False: they have to be reopened for that. */
+static bool readmit(struct supervisor *sv, const struct service_def *old,
+		    const struct service_def *new)
+{
+	bool good = admission_can_follow(old, new);
+
+	for (size_t i = 0; good && i < old->listen_count && !admission_is_same(old, new); i++)
+		good = listen_readmit(&sv->sockets, &old->listen[i], new) == 0;
+	return good;
+}
+
 /* It goes on by its new definition, or is restarted for it. */
 static void take_or_renew(struct supervisor *sv, uint16_t index, bool wanted)
 {
@@ -192,7 +204,7 @@ static void take_or_renew(struct supervisor *sv, uint16_t index, bool wanted)
 	if (service->wanted != wanted)
 		instance->reloaded = sv->reloads;
 	service->wanted = wanted;
-	if (reload_same_process(instance->def, def)) {
+	if (reload_same_process(instance->def, def) && readmit(sv, instance->def, def)) {
 		const struct service_def *before = instance->def;
 		instance_redefine(instance, def);
 		if (life_is_active(&service->life))
@@ -508,16 +520,11 @@ int reload_scale(struct supervisor *sv, const char *pool, size_t members)
 
 /* --- while things come to rest */
 
-/* Who may reach a socket was settled when it was opened. */
-static bool same_admission(const struct service_def *a, const struct service_def *b)
+/* These are set when a socket is opened. */
+static bool same_socket_options(const struct service_def *a, const struct service_def *b)
 {
 	return a->has_user == b->has_user && a->uid == b->uid && a->gid == b->gid &&
-	       a->listen_gid == b->listen_gid && a->listen_from_count == b->listen_from_count &&
-	       a->listen_from_root == b->listen_from_root &&
-	       a->defer_accept_ms == b->defer_accept_ms &&
-	       (a->listen_from_count == 0 ||
-		memcmp(a->listen_from, b->listen_from,
-		       a->listen_from_count * sizeof(*a->listen_from)) == 0);
+	       a->listen_gid == b->listen_gid && a->defer_accept_ms == b->defer_accept_ms;
 }
 
 void reload_use_next(struct supervisor *sv, uint16_t index)
@@ -528,7 +535,9 @@ void reload_use_next(struct supervisor *sv, uint16_t index)
 	instance->only_reload = false;
 	if (!instance->next)
 		return;
-	for (size_t i = 0; i < old->listen_count && !same_admission(old, instance->next); i++)
+	const bool kept =
+		same_socket_options(old, instance->next) && readmit(sv, old, instance->next);
+	for (size_t i = 0; i < old->listen_count && !kept; i++)
 		listen_close(&sv->sockets, &old->listen[i]);
 	instance_redefine(instance, instance->next);
 	instance->next = NULL;

@@ -5,6 +5,7 @@
 #include "src/init/cluster_setup.h"
 #include "src/init/instance.h"
 #include "src/init/live.h"
+#include "src/process/admission.h"
 
 /* --- may it be? */
 
@@ -111,7 +112,8 @@ static void check_services(const struct supervisor *sv, const struct config *con
 bool reload_same_process(const struct service_def *a, const struct service_def *b)
 {
 	return memcmp(a->digest, b->digest, DIGEST_BYTES) == 0 && a->kind == b->kind &&
-	       a->has_user == b->has_user && a->uid == b->uid && a->gid == b->gid;
+	       a->has_user == b->has_user && a->uid == b->uid && a->gid == b->gid &&
+	       admission_can_follow(a, b);
 }
 
 /* --- who is wanted */

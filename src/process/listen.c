@@ -1,7 +1,6 @@
 #include "src/process/listen.h"
 
 #include <errno.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -9,6 +8,8 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+
+#include "src/process/admission.h"
 
 #define BACKLOG 511 /* the kernel cuts it to net.core.somaxconn */
 
@@ -45,40 +46,6 @@ static int set_options(int fd, const struct listen_def *def)
 	return set(fd, IPPROTO_IP, IP_FREEBIND);
 }
 
-/*
- * A packet filter on the listening socket itself: a stranger's SYN is dropped as if nobody were
- * there. The accepted sockets inherit it. Locked, since the service owns the socket as well and
- * could take the filter off again. The source address stands at offset 12 of the IPv4 header (RFC
- * 791), the source port at the beginning of what follows it.
- */
-static int admit(int fd, const struct service_def *owner)
-{
-	struct sock_filter code[LISTEN_FROM_MAX + 6];
-	const struct sock_filter root[] = {
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, INADDR_LOOPBACK, 0, 2),
-		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 0),
-		BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, IPPORT_RESERVED, 0, 1),
-	};
-	const size_t more = owner->listen_from_root ? sizeof(root) / sizeof(root[0]) : 0;
-	size_t count = owner->listen_from_count, used = 0;
-	if (count == 0)
-		return 0;
-	code[used++] =
-		(struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (unsigned)SKF_NET_OFF + 12);
-	for (size_t i = 0; i < count; i++)
-		code[used++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K,
-							    ntohl(owner->listen_from[i].s_addr),
-							    (uint8_t)(count - i + more), 0);
-	for (size_t i = 0; i < more; i++)
-		code[used++] = root[i];
-	code[used++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0);
-	code[used++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, UINT32_MAX);
-	struct sock_fprog program = {.len = (unsigned short)used, .filter = code};
-	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0)
-		return -1;
-	return set(fd, SOL_SOCKET, SO_LOCK_FILTER);
-}
-
 static int defer_accept(int fd, const struct listen_def *def, const struct service_def *owner)
 {
 	const int seconds = (int)(owner->defer_accept_ms / 1000);
@@ -108,7 +75,14 @@ static int bind_path(int fd, const struct listen_def *def, const struct service_
 	return result;
 }
 
-static int open_socket(const struct listen_def *def, const struct service_def *owner)
+static void close_socket(int fd, int map)
+{
+	close(fd);
+	if (map >= 0)
+		close(map);
+}
+
+static int open_socket(const struct listen_def *def, const struct service_def *owner, int *map)
 {
 	int family = def->address.ss_family;
 	int fd = socket(family, def->socket_type | SOCK_CLOEXEC, 0);
@@ -117,7 +91,7 @@ static int open_socket(const struct listen_def *def, const struct service_def *o
 	int result;
 	if (family == AF_UNIX)
 		result = bind_path(fd, def, owner);
-	else if (set_options(fd, def) < 0 || admit(fd, owner) < 0 ||
+	else if (set_options(fd, def) < 0 || admission_attach(fd, owner, map) < 0 ||
 		 defer_accept(fd, def, owner) < 0)
 		result = -1;
 	else
@@ -127,7 +101,7 @@ static int open_socket(const struct listen_def *def, const struct service_def *o
 	if (result == 0)
 		return fd;
 	int error = errno;
-	close(fd);
+	close_socket(fd, *map);
 	errno = error;
 	return -1;
 }
@@ -150,14 +124,25 @@ int listen_get(struct listen_table *table, const struct listen_def *def,
 		errno = ENFILE;
 		return -1;
 	}
-	int fd = open_socket(def, owner);
+	int map = -1, fd = open_socket(def, owner, &map);
 	if (fd < 0)
 		return -1;
 	size_t new = table->count++;
 	memcpy(table->socket[new].text, def->text, length + 1);
 	table->socket[new].fd = fd;
+	table->socket[new].map = map;
 	table->socket[new].used = true;
 	return fd;
+}
+
+int listen_readmit(struct listen_table *table, const struct listen_def *def,
+		   const struct service_def *owner)
+{
+	for (size_t i = 0; i < table->count; i++)
+		if (strcmp(table->socket[i].text, def->text) == 0 &&
+		    def->address.ss_family != AF_UNIX)
+			return admission_update(table->socket[i].map, owner);
+	return 0;
 }
 
 int listen_close(struct listen_table *table, const struct listen_def *def)
@@ -165,7 +150,7 @@ int listen_close(struct listen_table *table, const struct listen_def *def)
 	for (size_t i = 0; i < table->count; i++) {
 		if (strcmp(table->socket[i].text, def->text) != 0)
 			continue;
-		close(table->socket[i].fd);
+		close_socket(table->socket[i].fd, table->socket[i].map);
 		table->socket[i] = table->socket[--table->count];
 		return 0;
 	}
@@ -193,7 +178,7 @@ void listen_end(struct listen_table *table)
 		if (table->socket[i].used)
 			table->socket[kept++] = table->socket[i];
 		else
-			close(table->socket[i].fd);
+			close_socket(table->socket[i].fd, table->socket[i].map);
 	}
 	table->count = kept;
 }

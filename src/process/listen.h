@@ -21,6 +21,7 @@ struct listen_table {
 	struct {
 		char text[LISTEN_TEXT_BYTES];
 		int fd;
+		int map;   /* of admission.h; -1: none */
 		bool used; /* asked for since listen_begin */
 	} socket[LISTEN_SOCKETS_MAX];
 };
@@ -32,6 +33,10 @@ struct listen_table {
  */
 int listen_get(struct listen_table *table, const struct listen_def *def,
 	       const struct service_def *owner);
+
+/* Applies `owner`'s `listen-from` to the socket, if that is open. -1: it has to be reopened. */
+int listen_readmit(struct listen_table *table, const struct listen_def *def,
+		   const struct service_def *owner);
 
 /*
  * Closes the socket of a service that was stopped on purpose, so that clients are refused at once
