@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "services/database/client.h"
+#include "services/database/upgrade.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/service/notify_message.h"
@@ -179,6 +180,9 @@ _Noreturn void tables_maintain(const char *socket, const char *directory)
 	worker_await_start();
 	worker_ready();
 	sleep(stood_by ? TAKEOVER_S : 0);
+	/* The upgrade alters the same tables, and would deadlock with this service. */
+	while (upgrade_state(directory) == UPGRADE_UNFINISHED && !upgrade_has_failed(directory))
+		sleep(TAKEOVER_S);
 	for (;;)
 		sleep(maintain(socket, directory) ? AGAIN_S : RETRY_S);
 }

@@ -423,8 +423,7 @@ static bool check_tables(const char *place, const char *which, const char *datab
 	return client_ended_well(client_run(0, 1, check));
 }
 
-/* The server is in use: a statement can lose a deadlock, for example with the loading of the time
- * zones. Every statement can be repeated. */
+/* The server is in use: a statement can lose a deadlock. Every statement can be repeated. */
 static bool upgrade_tables(const char *place)
 {
 	for (int try = 0; try < TRIES; try++)
