@@ -440,6 +440,17 @@ static void note(struct fencer *f, bool behind)
 		wait_for_disk(f);
 }
 
+/* After a link that the peer has closed, DRBD reports StandAlone before it frees the address. */
+static int connect_link(struct fencer *f, bool discard)
+{
+	if (drbd_connect(&f->context, discard) == 0)
+		return 0;
+	while (strcmp(f->watch.state.connection, "StandAlone") == 0 &&
+	       drbd_watch_next(&f->watch, EVENT_MS) > 0)
+		;
+	return drbd_connect(&f->context, discard);
+}
+
 /* An order that failed is not reported as carried out; it comes again with the next process. */
 static void carry_out(struct fencer *f)
 {
@@ -460,7 +471,7 @@ static void carry_out(struct fencer *f)
 	if (connects && stands_alone(f)) {
 		log_info("the link to %s may come up%s", f->context.peer->name,
 			 discard ? ", and what only this disk has is given up" : "");
-		if (drbd_connect(&f->context, discard) < 0)
+		if (connect_link(f, discard) < 0)
 			fatalx("an order was not carried out");
 		wait_for_link(f, FENCE_CONNECT);
 	}
