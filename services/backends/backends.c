@@ -40,6 +40,7 @@ struct gate {
 	size_t ports;
 	int cgroup_fd; /* -1: there is none: the gate stays open */
 	int link_fd;   /* the program at work; -1: none */
+	bool failed;
 	size_t count;
 	struct backend backend[BACKENDS_MAX];
 	char name[BACKENDS_MAX][NAME_BYTES];
@@ -77,10 +78,17 @@ static void set_gate(struct gate *gate)
 	}
 	int program =
 		bpf_load(BPF_PROG_TYPE_CGROUP_SOCK_ADDR, BPF_CGROUP_INET4_CONNECT, insn, count);
-	if (program < 0 || attach(gate, program) < 0) {
+	const bool fails = program < 0 || attach(gate, program) < 0;
+	if (fails) {
 		log_warn("shut the gate: the web server finds out for itself");
 		open_wide(gate);
 	}
+	if (fails != gate->failed)
+		worker_alarm(fails ? "backends: requests may wait 30 s for a dead php node. See "
+				     "`supervisor log backends`"
+				   : "",
+			     false);
+	gate->failed = fails;
 	if (program >= 0)
 		close(program);
 }
