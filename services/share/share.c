@@ -273,7 +273,8 @@ struct mounted {
 	const char *directory, *sign;
 	bool read_only;
 	uint32_t lease_ms; /* of the server */
-	int pin;	   /* keeps it from being unmounted */
+	uint32_t silence_ms;
+	int pin; /* keeps it from being unmounted */
 };
 
 static void set_sign(const struct mounted *mounted, bool away)
@@ -313,7 +314,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
 	uint64_t announced_ms = 0;
-	struct silence silence = {probe->heard_ms, probe->heard_ms};
+	struct silence silence = {probe->heard_ms, probe->heard_ms, mounted->silence_ms};
 	const int arp = moved_listen(own);
 
 	while (!stuck) {
@@ -322,9 +323,10 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 			{.fd = probe->child > 0 ? probe->answers : -1, .events = POLLIN},
 			{.fd = arp, .events = POLLIN}};
 		const uint64_t quiet_ms = loop_now_ms() - silence.since_ms;
-		const int left_ms = silent		    ? SERVER_PROBE_INTERVAL_MS
-				    : quiet_ms < SILENCE_MS ? (int)(SILENCE_MS - quiet_ms)
-							    : 0;
+		const int left_ms = silent ? SERVER_PROBE_INTERVAL_MS
+				    : quiet_ms < silence.limit_ms
+					    ? (int)(silence.limit_ms - quiet_ms)
+					    : 0;
 		int ready = poll(wait, 3, probe->child < 0 ? -1 : left_ms);
 		if (ready < 0 && errno != EINTR)
 			break;
@@ -344,7 +346,7 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 		if (heard < 0)
 			break;
 		if (heard > 0)
-			silence = (struct silence){probe->heard_ms, probe->heard_ms};
+			silence.heard_ms = silence.since_ms = probe->heard_ms;
 		if (heard > 0 && silent) {
 			log_info("%s: its server answers again", mounted->directory);
 			worker_status("mounted");
@@ -402,8 +404,12 @@ int share_worker(int argc, char **argv)
 		cluster_share_address(context.cluster, share, context.self)->address.address;
 	snprintf(directory, sizeof(directory), "%s/%s", base, share->name);
 	snprintf(sign, sizeof(sign), "%s/.%s.away", base, share->name);
-	struct mounted mounted = {directory, sign, strcmp(context.self->role, "web") == 0,
-				  context.cluster->timers.nfs_lease, -1};
+	struct mounted mounted = {directory,
+				  sign,
+				  strcmp(context.self->role, "web") == 0,
+				  context.cluster->timers.nfs_lease,
+				  silence_limit_ms(context.cluster->timers.lease),
+				  -1};
 	if ((mkdir(base, 0755) < 0 && errno != EEXIST) ||
 	    (mkdir(directory, 0755) < 0 && errno != EEXIST)) {
 		log_warn("make directory %s", directory);

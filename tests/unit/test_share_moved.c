@@ -18,14 +18,17 @@
 /* A planned move gave 503: the old server's last announcement had used up the new one's time. */
 static void a_new_server_gets_its_own_time_and_a_stuck_one_does_not(void **state)
 {
-	struct silence silence = {1000, 1000};
+	struct silence silence = {1000, 1000, silence_limit_ms(1000)};
 
 	(void)state;
 	silence_announced(&silence, 1200);
 	silence_announced(&silence, 5400);
 	assert_int_equal(silence.since_ms, 5400);
-	silence_announced(&silence, 1000 + SILENCE_MS);
+	silence_announced(&silence, 7000);
 	assert_int_equal(silence.since_ms, 5400);
+	silence.limit_ms = silence_limit_ms(6000); /* the takeover begins only after the lease */
+	silence_announced(&silence, 9000);
+	assert_int_equal(silence.since_ms, 9000);
 }
 
 static struct tcp_info info_of(int fd)
