@@ -1,15 +1,15 @@
 """`listen-from` under a running service."""
 
 import contextlib
-import os
 import socket
 
 import pytest
 
 from supervised import DEADLINE_S, Supervised
+from test_backends import has_gate
 from test_reload import OTHER, SLEEPER, reload
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root and socket filters")
+pytestmark = pytest.mark.skipif(not has_gate(), reason="needs root and a cgroup2")
 
 
 def test_other_addresses_restart_nothing_and_reset_no_waiting_client():
