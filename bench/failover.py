@@ -46,6 +46,7 @@ SETTLE_S = 300
 LONGEST_S = 30  # that a fault is waited for
 AFTER_S = 2  # the client goes on after that
 ASKING_MAX = 100  # requests under way
+PAGES = 100
 LOST_IN_A_ROW = 3
 PACKET_BYTES = 400  # enough to see what NFS asks
 
@@ -412,6 +413,15 @@ class Bench:
 
     # --- the cases
 
+    def case_page(self, case):
+        """No fault. One client waits for each response, so its median gap is the time of a page."""
+        client = self.reader()
+        for number in range(PAGES):
+            client.ask(number)
+        times = [answered - asked for asked, answered, _, _ in client.answers[PAGES // 2:]]
+        self.results.add({"case": case, "what": "a warm page, in milliseconds", "at": time.time(), "load": os.getloadavg()[0],
+                          "gap": 1000 * statistics.median(times), "under_way": 0, "failed": client.failed(0, time.monotonic())})
+
     def case_web_killed(self, case):
         node = self.holder("web")
         self.disturb(case, {"web power cut": self.page()}, node, "web", self.kill(node))
@@ -455,7 +465,7 @@ class Bench:
         clients = {"NFS address moved on purpose, a page that writes (fsync)": self.writer()}
         self.disturb(case, clients, node, None, lambda: self.cluster.do(node, "lease", "move", "nfs-a", self.other(node)), detect=False)
 
-    CASES = {"web-moved": case_web_moved, "web-hung": case_web_hung, "web": case_web_killed, "php": case_php_killed,
+    CASES = {"page": case_page, "web-moved": case_web_moved, "web-hung": case_web_hung, "web": case_web_killed, "php": case_php_killed,
              "data-moved": case_data_moved, "data-disk": case_data_disk, "data": case_data_killed}
 
 

@@ -15,6 +15,8 @@
 #   failover  what visitors see when a machine dies, or something is moved, in the six machines, with our
 #           leases and with keepalived (half an hour for 20 of each; only when asked for; options behind it
 #           are its own: `bench failover --minutes 10 --resume`, `--count N`, `--case web,data`)
+#   beside  the same on two clusters that take turns: `--commit COMMIT` or `--tunnel` (half an hour; only
+#           when asked for)
 #   keepalived  a service address beside Debian's keepalived, in network namespaces (some 15 minutes; root;
 #           only when asked for)
 #   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
@@ -79,6 +81,11 @@ bench_failover() {
 	/usr/bin/python3 -B "$TOP/bench/failover.py" "${options[@]}"
 }
 
+bench_beside() {
+	need_packages build bake demo switch
+	/usr/bin/python3 -B "$TOP/bench/beside.py" "${options[@]}"
+}
+
 bench_keepalived() {
 	need_packages build test bench
 	/usr/bin/python3 -B "$TOP/bench/keepalived.py"
@@ -102,21 +109,21 @@ main() {
 		shift
 	done
 	options=("$@")
-	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|sandbox|site)$ ]]; then
+	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site)$ ]]; then
 		names=(help)
 		options=()
 	fi
 	[ ${#names[@]} -gt 0 ] || names=(all)
-	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|sandbox|site)$ ]] || die "only failover, sandbox and site have options, found: $*"
+	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site)$ ]] || die "only failover, beside, sandbox and site have options, found: $*"
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | keepalived | sandbox | site) "bench_$name" ;;
+		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site) "bench_$name" ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, keepalived, sandbox, site, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, all" ;;
 		esac
 	done
 }
