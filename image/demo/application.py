@@ -257,11 +257,11 @@ def password(path: str) -> str:
         return made
 
 
-def install(installer: Installer, port: int, host: str, secret: str) -> None:
+def install(installer: Installer, port: int, host: str, secret: str, address: str = "127.0.0.1") -> None:
     """Sends the installer's form as a browser does. One that has run already says so, which `done` knows as well."""
     fields = [field.partition("=")[::2] for field in installer.fields]
     form = urllib.parse.urlencode([(key, value.format(user=USER, password=secret)) for key, value in fields])
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=INSTALL_SECONDS)
+    connection = http.client.HTTPConnection(address, port, timeout=INSTALL_SECONDS)
     try:
         headers = {"Host": host, "Content-Type": "application/x-www-form-urlencoded"}
         connection.request("POST", installer.page, form, headers)

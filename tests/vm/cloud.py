@@ -7,9 +7,11 @@ address; the others boot by UEFI and use DHCP.
 
 import contextlib
 import ctypes
+import json
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import sys
 import threading
@@ -95,6 +97,7 @@ class Server:
     def command(self):
         accelerator = self.cloud.accelerator
         words = ["qemu-system-x86_64", "-nodefaults", "-display", "none", *accelerator.words(), "-m", self.memory_mib, *self.more,
+                 "-qmp", f"unix:{self.console.with_suffix('.qmp')},server=on,wait=off",
                  "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
                  "-device", f"virtio-net-pci,netdev=net,mac={mac_of(self.number)},romfile="]
         words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
@@ -128,6 +131,15 @@ class Server:
             if self.process:
                 self.process.kill()
         self.thread.join()
+
+    def throttle(self, iops, bps):
+        """The disk that has the data. 0: no limit."""
+        limits = {"device": f"disk{len(self.disks) - 1}", "iops": iops, "bps": bps, "iops_rd": 0, "iops_wr": 0, "bps_rd": 0, "bps_wr": 0}
+        with socket.socket(socket.AF_UNIX) as qmp, qmp.makefile() as lines:
+            qmp.connect(str(self.console.with_suffix(".qmp")))
+            for request in ({"execute": "qmp_capabilities"}, {"execute": "block_set_io_throttle", "arguments": limits}):
+                qmp.sendall(json.dumps(request).encode())
+                assert next(one for one in map(json.loads, lines) if {"return", "error"} & set(one)) == {"return": {}}
 
     def said(self):
         return self.console.read_text(errors="replace") if self.console.exists() else ""

@@ -31,10 +31,10 @@ PAGES = {
 }
 
 
-def get(address, path, port=80, timeout=120):
+def get(address, path, port=80, timeout=120, site=SITE):
     with contextlib.closing(http.client.HTTPConnection(address, port, timeout=timeout)) as connection:
         try:
-            connection.request("GET", path, headers={"Host": SITE})
+            connection.request("GET", path, headers={"Host": site})
             response = connection.getresponse()
             return response.status, response.read().decode()
         except (OSError, http.client.HTTPException) as error:

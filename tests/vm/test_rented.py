@@ -12,17 +12,19 @@ import pytest
 
 from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, run, stock_debian
 from hosting import CREATE, SECRET, SITE, Hosting, get, packets_during
-from nodes import wait_for
+from nodes import BUILD, recipe, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 
+BLOG = "blog.example"
 MACHINES = {"data1": (11, {}), "data2": (12, {"second_disk": True}), "php1": (14, {}), "php2": (16, {}),
             "web1": (13, {"memory_mib": 512}), "web2": (15, {"memory_mib": 512, "serial": False})}
 
 
 class Rented(Hosting):
-    def __init__(self, cloud):
+    def __init__(self, cloud, wordpress):
         super().__init__(cloud)
+        self.wordpress = wordpress
         cloud.use_key("hosting", stock_debian() / "key")
         self.servers = {name: cloud.rent(number, stock_debian() / "disk", **options) for name, (number, options) in MACHINES.items()}
         for server in self.servers.values():
@@ -34,12 +36,15 @@ class Rented(Hosting):
             lines.append(f"{role} = " + " ".join(self.servers[name].address for name in roles.get(role, (role + "1", role + "2"))))
         (self.cloud.folder / "hosting.conf").write_text("\n".join(lines))
 
-    def page(self, path):
+    def page(self, path, site=SITE):
         """As a load balancer does."""
         for server in (self.servers["web1"], self.servers["web2"]):
             if get(server.address, "/", 7980, timeout=10)[0] == 200:
-                return get(server.address, path)
+                return get(server.address, path, site=site)
         return 0, "no web node is ready"
+
+    def shows_the_blog(self):
+        wait_for("WordPress' first post", lambda: "Hello world!" in self.page("/", BLOG)[1] or time.sleep(1), BOOT_S)
 
 
 @pytest.fixture(scope="module")
@@ -53,8 +58,9 @@ def hosting(tmp_path_factory):
     cloud.bake("broken/web", "web", "--add", "empty:/usr/sbin/lighttpd")
     for role in ("data", "php"):
         (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
+    wordpress = recipe.application.share_of(recipe.application.place("wordpress"), BUILD, print)
     with cloud.open():
-        yield Rented(cloud)
+        yield Rented(cloud, wordpress)
 
 
 def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(hosting):
@@ -79,6 +85,14 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
     assert f"http://{hosting.servers['web1'].address}/" in cloud.supervisor(*CREATE, "--yes").stdout
     assert "exists already" in cloud.supervisor(*CREATE, "--yes", code=1).stderr
     hosting.fill()
+
+
+def test_wordpress_is_added(hosting):
+    hosting.do("site", "add", BLOG, "database=yes", "root=/wordpress", "balance=sticky", "php=max_execution_time=600", "--yes")
+    wait_for("the site's folder", lambda: hosting.page("/", BLOG)[0] in (403, 404) or time.sleep(2), BOOT_S)
+    hosting.do("fill", BLOG, hosting.wordpress.folder)
+    recipe.application.install(hosting.wordpress.installer, 80, BLOG, SECRET, hosting.servers["web1"].address)
+    hosting.shows_the_blog()
 
 
 def test_the_provider_sees_no_file_content_and_no_sql(hosting):
@@ -122,13 +136,16 @@ def test_a_site_reaches_the_metadata_service_only_if_the_operator_allows_it(host
             wait_for("the new rule", lambda: reaches(METADATA, 80) == "open")
 
 
-def test_a_data_node_that_pauses_for_two_seconds_is_not_reset(hosting):
+def test_a_data_node_that_pauses_for_two_seconds_or_has_a_throttled_disk_is_not_reset(hosting):
     boots = [hosting.facts(name)["boot_id"] for name in ("data1", "data2")]
     with hosting.no_request_fails():
         for name in ("data1", "data2"):
             for number, seconds in ((signal.SIGSTOP, 2), (signal.SIGCONT, 8)):
                 hosting.servers[name].process.send_signal(number)
                 time.sleep(seconds)
+            hosting.servers[name].throttle(iops=20, bps=1 << 20)
+            time.sleep(15)
+            hosting.servers[name].throttle(0, 0)
     assert [hosting.facts(name)["boot_id"] for name in ("data1", "data2")] == boots
 
 
@@ -159,6 +176,7 @@ def test_a_dead_data_node_is_replaced_and_then_serves_alone(hosting):
     hosting.servers["data2"] = empty
     hosting.servers["data1"].cut_power()
     hosting.serves_and_has_lost_nothing()
+    hosting.shows_the_blog()
     hosting.servers["data1"].start()
     hosting.wait_whole()
 
