@@ -69,9 +69,10 @@ class Cluster(lease_cluster.LeaseCluster):
         return self
 
     def __exit__(self, *error):
-        for node in self.nodes.values():
+        for name, node in self.nodes.items():
             if node.alive and error[0]:
                 print(node.supervised.messages())
+                print(self.run(name, *CLIENT, "--connect-timeout=5", "--socket=/run/mariadb.sock", "-e", "SHOW PROCESSLIST").stdout)
         super().__exit__(*error)
 
     def services(self, node):
@@ -196,6 +197,7 @@ def test_pages_are_served_throughout():
         spare = cluster.nodes["data2"].supervised
         wait_for("the old server on standby", lambda: f"{OLD}/mariadbd" in subprocess.run(
             ["ps", "-ww", "-o", "args", *map(str, spare.processes())], capture_output=True, text=True, check=False).stdout)
+        wait_for("data1 hears it", lambda: "--yes" in cluster.upgrade().stderr)
         present = note.read_text()
         note.write_text(earlier)  # as an older image leaves it
         assert f"from an image with MariaDB {NEW}" in cluster.upgrade("--yes").stderr
