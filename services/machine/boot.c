@@ -139,6 +139,10 @@ static void boot(char **argv)
 	if (slot_running() && !restore_settings(disk))
 		return;
 	argv[0] = init;
+	/* A node that was built by hand keeps its config disk. Any other has a node.conf from its
+	 * first boot on, so a disk that is attached later cannot take it over. */
+	if (access(MACHINE_CONFIG "/node.conf", F_OK) < 0 && machine_has_config_disk())
+		execv(init, argv);
 	setenv(MACHINE_CONFIGURED, "1", 1);
 	if (access(MACHINE_CONFIG "/cluster.conf", F_OK) == 0)
 		execv(init, argv);

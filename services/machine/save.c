@@ -15,6 +15,9 @@
 #include "src/worker/worker.h"
 
 #define RETRY_MS 10000
+#define UNSAVED                                                                                  \
+	"system-disk: the settings cannot be saved, so this node would boot with old ones. See " \
+	"`supervisor log save-settings`"
 
 static bool collect(struct stored *stored)
 {
@@ -41,6 +44,15 @@ static bool save(int disk, struct pollfd *changes)
 	return good;
 }
 
+/* GRUB boots the other slot if the permanent one is damaged. */
+static const char *slot_alarm(int disk)
+{
+	if (*boot_parameter("trial") || slot_running() == slot_permanent(disk))
+		return "";
+	return "system-disk: the permanent image did not boot. Run `machine keep` for the running "
+	       "slot, then upgrade again";
+}
+
 int save_settings_worker(int argc, char **argv)
 {
 	char events[4096];
@@ -57,11 +69,8 @@ int save_settings_worker(int argc, char **argv)
 	for (;;) {
 		while (read(changes.fd, events, sizeof(events)) > 0)
 			;
-		const bool saved = save(disk, &changes);
-		worker_alarm(saved ? ""
-				   : "system-disk: the settings cannot be saved, so this node "
-				     "would boot with old ones. See `supervisor log save-settings`",
-			     false);
-		poll(&changes, 1, saved ? -1 : RETRY_MS);
+		const char *alarm = save(disk, &changes) ? slot_alarm(disk) : UNSAVED;
+		worker_alarm(alarm, false);
+		poll(&changes, 1, *alarm ? RETRY_MS : -1);
 	}
 }

@@ -22,7 +22,8 @@
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/modules.h"
 
-#define CONFIG_DISK	  "serial:config"
+#define CONFIG_SERIAL	  "config"
+#define CONFIG_DISK	  "serial:" CONFIG_SERIAL
 #define CONFIG_DISK_BYTES (4u << 20)
 
 /* include/linux/proc_ns.h: the inode number of the first PID namespace is fixed. */
@@ -135,6 +136,13 @@ static int unpack(void *owner, const struct tar_file *file)
 		log_warn("config disk: write %s/%s", unpacking->directory, file->name);
 	unpacking->files += file->data != NULL;
 	return 0;
+}
+
+bool machine_has_config_disk(void)
+{
+	char name[DISKS_NAME_BYTES];
+
+	return disks_find("/sys/block", CONFIG_SERIAL, name) == 0;
 }
 
 void machine_read_config_disk(const char *directory)

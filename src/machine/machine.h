@@ -24,6 +24,7 @@ void machine_load_modules(const struct words *modules, const struct words *loade
  * becomes readable for root alone.
  */
 void machine_read_config_disk(const char *directory);
+bool machine_has_config_disk(void);
 void machine_set_name(const char *name);
 /* So that 127.0.0.1 answers, whatever network the services bring. */
 void machine_raise_loopback(void);

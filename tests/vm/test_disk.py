@@ -23,13 +23,8 @@ CARDS = {11: f"{mac_of(11)} {address_of(11)}/32 via {GATEWAY}", 12: "any dhcp"}
 
 
 class Node:
-    def __init__(self, cloud, number, label, user_data):
+    def __init__(self, cloud, number, drive):
         self.cloud, self.name = cloud, f"web{number}"
-        folder = cloud.folder / f"seed{number}"
-        (folder / user_data).parent.mkdir(parents=True, exist_ok=True)
-        (folder / user_data).write_text(f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11))
-        run("genisoimage", "-quiet", "-r", "-V", label, "-o", f"{folder}.iso", folder)
-        drive = ["-drive", f"if=none,id=seed,media=cdrom,file={folder}.iso", "-device", "ahci,id=sata", "-device", "ide-cd,drive=seed,bus=sata.0"]
         self.server = cloud.rent(number, cloud.folder / "web/disk.raw", memory_mib=512, more=drive)
 
     def ssh(self, command, data=b"", key="key"):
@@ -75,6 +70,38 @@ def operator_key(cloud):
     return f"operator-key = admin {(cloud.folder / 'key.pub').read_text()}"
 
 
+def seed_drive(cloud, number, label, user_data):
+    folder = cloud.folder / f"seed{number}"
+    (folder / user_data).parent.mkdir(parents=True, exist_ok=True)
+    (folder / user_data).write_text(f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11))
+    run("genisoimage", "-quiet", "-r", "-V", label, "-o", f"{folder}.iso", folder)
+    return ["-drive", f"if=none,id=seed,media=cdrom,file={folder}.iso", "-device", "ahci,id=sata", "-device", "ide-cd,drive=seed,bus=sata.0"]
+
+
+def archive_of(files):
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
+        for name, text in files.items():
+            info = tarfile.TarInfo(name)
+            info.size = len(text)
+            archive.addfile(info, io.BytesIO(text.encode()))
+    return content.getvalue()
+
+
+def config_drive(cloud):
+    """As BY-HAND.md makes it, for web13."""
+    keys = json.loads(cloud.supervisor("keygen", "--json").stdout)
+    text = (f"cluster = by-hand\nvoters = web13\ngateway = {address_of(1)}\n{operator_key(cloud)}"
+            f"[node web13]\nrole = web\naddress = {address_of(13)}/24\nkey = {keys['key']}\n"
+            f"[node data]\nrole = data\naddress = {address_of(14)}/24\nkey = {'C' * 42}A=\ndisk = serial:data\n"
+            f"[node php]\nrole = php\naddress = {address_of(15)}/24\nkey = {'D' * 42}A=\n"
+            f"[address web]\naddress = {address_of(100)}/24\nrole = web\nprefer = web13\n"
+            f"[address nfs]\naddress = {address_of(101)}/24\nrole = data\nprefer = data\n[site a.example]\naddress = nfs\nuser = 1001\n")
+    disk = cloud.folder / "config.img"
+    disk.write_bytes(archive_of({"node.conf": f"name = web13\nsecret-key = {keys['secret-key']}\n", "cluster.conf": text}))
+    return ["-drive", f"if=none,id=config,file={disk},format=raw,readonly=on", "-device", "virtio-blk-pci,drive=config,serial=config"]
+
+
 def invitation(nodes):
     """The data node never comes."""
     text = f"cluster = pair\nvoters = web11\nnetwork = wireguard\nhealth-port = 7980\n{operator_key(nodes[0].cloud)}"
@@ -86,15 +113,12 @@ def invitation(nodes):
                  + "disk = partition:supervisor-data\n" * (role == "data"))
     text += ("[address web]\naddress = 10.77.0.100/24\nrole = web\nprefer = web11\n"
              "[address nfs]\naddress = 10.77.0.101/24\nrole = data\nprefer = data13\n[site a.example]\naddress = nfs\nuser = 1001\n")
-    content, info = io.BytesIO(), tarfile.TarInfo("cluster.conf")
-    info.size = len(text)
-    with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        archive.addfile(info, io.BytesIO(text.encode()))
-    return content.getvalue()
+    return archive_of({"cluster.conf": text})
 
 
 def rent_pair(cloud):
-    return [Node(cloud, 11, "CIDATA", "user-data"), Node(cloud, 12, "config-2", "openstack/latest/user_data")]
+    return [Node(cloud, number, seed_drive(cloud, number, *seed))
+            for number, *seed in ((11, "CIDATA", "user-data"), (12, "config-2", "openstack/latest/user_data"))]
 
 
 @pytest.fixture(scope="module")
@@ -188,3 +212,19 @@ def test_an_image_stays_only_if_it_is_kept_and_the_other_slot_boots_if_it_is_los
     kept.reset(SLOT_B_AT)
     wait_for("the end of the trial", lambda: "was not made permanent" in abandoned.server.said() and abandoned.facts()["running"] == "a", BOOT_S)
     assert kept.facts()["running"] == "a"
+    wait_for("the alarm", lambda: b"permanent image did not boot" in kept.ssh("why").stdout)
+    assert b"did not boot" not in abandoned.ssh("why").stdout
+
+
+def test_a_node_that_was_built_by_hand_gets_slots_but_a_config_disk_takes_no_joined_node_over(pair):
+    joined, cloud = pair[0], pair[0].cloud
+    pair[1].server.cut_power()
+    joined.server.more += (drive := config_drive(cloud))
+    joined.reset()
+    node = Node(cloud, 13, drive)
+    assert not node.facts()["unjoined"] and node.write("b", cloud.folder / "web").returncode == 0
+    node.do("machine try b 3600")
+    node.reset()
+    assert node.facts()["running"] == "b" and "cluster = by-hand" in node.do("config")
+    node.do("machine keep b")
+    assert joined.facts() and "cluster = pair" in joined.do("config")
