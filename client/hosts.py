@@ -63,7 +63,7 @@ there "umask 077; set -C; : >$disk && truncate -s $(stat -Lc %s "$disk") $disk"
 virsh migrate --live --p2p --persistent --undefinesource --abort-on-error --auto-converge --copy-storage-all --copy-storage-synchronous-writes \\
     --listen-address 127.0.0.1 --migrateuri "tcp://127.0.0.1:$memory_port" --disks-port "$disk_port" "$uuid" "$uri" || {
     vms=$(virsh -c "$uri" list --all --uuid)
-    defined "$uuid" || [ "$(virsh domstate "$uuid")" != running ] || there rm "$disk"
+    defined "$uuid" || [ "$(virsh domstate "$uuid")" != running ] || { there rm "$disk"; fail "$name has not moved, and still runs here"; }
     exit 1
 }
 """

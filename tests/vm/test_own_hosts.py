@@ -107,7 +107,7 @@ def test_a_move_that_is_cancelled_leaves_the_vm_where_it_was(hosting):
         wait_for("the copy", lambda: move.done() or "File processed" in hosting.a.virsh("domjobinfo", "hosting-php1") or time.sleep(3), BOOT_S)
         assert not move.done(), move.result().stderr
         hosting.a.virsh("domjobabort", "hosting-php1")
-        assert "canceled" in move.result().stderr
+        assert "has not moved" in move.result().stderr  # libvirt 9.0 may replace its own reason by a later error
     assert (vms(hosting.a), vms(new)) == ({"php1", "web1"}, {"data1"}) and "running" in hosting.a.virsh("domstate", "hosting-php1")
 
 
