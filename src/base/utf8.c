@@ -23,3 +23,15 @@ bool utf8_is_control(const char *text)
 
 	return b[0] < 0x20 || b[0] == 0x7F || (b[0] == 0xC2 && b[1] >= 0x80 && b[1] < 0xA0);
 }
+
+char *utf8_make_printable(char *text)
+{
+	for (char *at = text; *at;) {
+		const size_t length = utf8_length(at);
+		if (length == 0 || utf8_is_control(at))
+			*at++ = '?';
+		else
+			at += length;
+	}
+	return text;
+}

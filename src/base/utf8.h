@@ -11,5 +11,7 @@
 size_t utf8_length(const char *text);
 /* The character at text is one that a terminal obeys instead of showing: C0, DEL, C1. */
 bool utf8_is_control(const char *text);
+/* Replaces those, and bytes that are not UTF-8, by question marks. Returns `text`. */
+char *utf8_make_printable(char *text);
 
 #endif

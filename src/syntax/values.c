@@ -376,3 +376,20 @@ const char *refused_name_instead(const struct refused_name *table, const char *n
 		table++;
 	return table->instead;
 }
+
+bool value_secret(const struct place *place, const char *value, char *out, size_t bytes)
+{
+	const size_t length = strlen(value);
+	const bool quoted = length > 2 && strchr("\"'", *value) && value[length - 1] == *value;
+	size_t used = 0;
+
+	if (length >= bytes)
+		return place_wrong(place, "found more than %zu bytes", bytes - 1);
+	for (size_t i = quoted; i < length - quoted; i++) {
+		if (quoted && *value == '"' && value[i] == '\\' && i + 2 < length)
+			i++;
+		out[used++] = value[i];
+	}
+	out[used] = '\0';
+	return true;
+}

@@ -37,6 +37,8 @@ bool value_prefix6(const struct place *place, const char *text,
 bool value_network(const struct place *place, const char *text);
 bool value_key(const struct place *place, const char *text,
 	       uint8_t out[KEY_BYTES]); /* base64, RFC 4648 */
+/* All of the line, blanks included; in quotes as elsewhere, where it has a # after a blank. */
+bool value_secret(const struct place *place, const char *value, char *out, size_t bytes);
 /* "/dev/PATH", "serial:NAME" or "partition:NAME". */
 bool value_disk(const struct place *place, const char *text);
 /* An absolute path without "." and ".." and empty components. */
