@@ -28,17 +28,47 @@
 #include "services/share/feature.h"
 #include "services/ssh/feature.h"
 #include "services/vm/feature.h"
+#include "services/backup/feature.h"
+#include "services/monitor/feature.h"
+#include "services/notify/feature.h"
+#include "services/dashboard/feature.h"
+#include "services/syslog/feature.h"
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,	      &names_feature,	 &clock_feature,
-	&agent_feature,	      &check_feature,	 &address_feature,
-	&drbd_feature,	      &dlm_feature,	 &ocfs2_feature,
-	&nfsd_feature,	      &changes_feature,	 &share_feature,
-	&share_files_feature, &quota_feature,	 &settings_feature,
-	&database_feature,    &mail_feature,	 &php_cgi_feature,
-	&lighttpd_feature,    &backends_feature, &certificates_feature,
-	&https_feature,	      &ssh_feature,	 &operator_feature,
-	&machine_feature,     &network_feature,	 &hetzner_feature,
-	&import_feature,      &vm_feature,	 NULL,
+	&node_feature,
+	&names_feature,
+	&clock_feature,
+	&agent_feature,
+	&check_feature,
+	&address_feature,
+	&drbd_feature,
+	&dlm_feature,
+	&ocfs2_feature,
+	&nfsd_feature,
+	&changes_feature,
+	&share_feature,
+	&share_files_feature,
+	&quota_feature,
+	&settings_feature,
+	&backup_feature,
+	&database_feature,
+	&mail_feature,
+	&php_cgi_feature,
+	&lighttpd_feature,
+	&backends_feature,
+	&certificates_feature,
+	&https_feature,
+	&ssh_feature,
+	&operator_feature,
+	&machine_feature,
+	&network_feature,
+	&hetzner_feature,
+	&monitor_feature,
+	&notify_feature,
+	&dashboard_feature,
+	&syslog_feature,
+	&import_feature,
+	&vm_feature,
+	NULL,
 };

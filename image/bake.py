@@ -78,7 +78,7 @@ def known_roles():
 
 def known_parts(role):
     """What `--with` may add to the images of a role: files of image/roles that are called ROLE+NAME."""
-    return sorted(name.partition("+")[2] for name in os.listdir(os.path.join(HERE, "roles")) if name.startswith(role + "+"))
+    return sorted(name.partition("+")[2] for name in os.listdir(os.path.join(HERE, "roles")) if name.startswith(role + "+") and name != role + "+disk")
 
 
 def parse_arguments(argv):
@@ -96,7 +96,7 @@ def parse_arguments(argv):
     parser.add_argument("--php", action="extend", nargs="+", default=[], metavar="NAME",
                         help="one more PHP extension, as in Debian's package php-NAME: imagick, redis, ldap …")  # fmt: skip
     parser.add_argument("--with", action="extend", nargs="+", default=[], metavar="NAME", dest="parts",
-                        help="what only some images of the role have: mariadb, the sites' database server, on data nodes")  # fmt: skip
+                        help="what only some images of the role have: on data nodes, mariadb for databases and restic for backups")  # fmt: skip
     parser.add_argument("--disk", action="store_true",
                         help="also write DIR/disk.raw and DIR/disk.qcow2, and what `cluster create` and `cluster upgrade` need")  # fmt: skip
     parser.add_argument("--seed", metavar="FILE", help="with --disk: the operator's keys and the cards of a node that has not joined")
@@ -243,6 +243,7 @@ def bake(options):
         fcntl.flock(lock, fcntl.LOCK_EX)
         step(f"{role}: packages")
         files = ["common", *["common+disk"] * options.disk, role, *(f"{role}+{part}" for part in options.parts)]
+        files += [f"{role}+disk"] if options.disk and os.path.exists(os.path.join(HERE, "roles", f"{role}+disk")) else []
         wanted = [package for file in files for package in packages.get("image-" + file, [])]
         image = Image(Debs(cache, "+".join([role, *options.parts, *["disk"] * options.disk]), wanted, update=options.update, say=step))
         names = [name for file in files for name in image.role(file)]

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import tempfile
 
-from state import DemoError
+from state import DemoError, State, interrupts
 
 PORT = 7922
 
@@ -54,6 +54,21 @@ class Access:
         lines += [f"Host {node}.demo\nPort {port}" for node, port in ports.items()]
         (self.folder / "ssh_config").write_text("\n".join(lines) + "\n", "utf-8")
         return [f"--forward=127.0.0.1:{port}={addresses[node]}:{PORT}" for node, port in ports.items()]
+
+    def start_dashboard(self, state: State) -> str:
+        """Returns its URL; empty for a demo without a key."""
+        process, url = state.process("dashboard"), pathlib.Path(state.in_run("dashboard.url"))
+        if not self.folder.exists():
+            return ""
+        if not process.pid():
+            with interrupts.shield():
+                child = subprocess.Popen([self.program, "-H", self.folder, "dashboard"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                         stderr=subprocess.DEVNULL, start_new_session=True)
+                process.record(child.pid)
+            assert child.stdout
+            with child.stdout:
+                url.write_bytes(child.stdout.readline())
+        return url.read_text("ascii").strip()
 
     def client(self, words: list[str]) -> None:
         """Does not return."""

@@ -230,6 +230,10 @@ class Demo:
                 with open(self.state.in_run("switch.log"), encoding="utf-8") as file:
                     raise DemoError(file.read().strip() or "the switch ended without a word")
 
+    def end_switch(self):
+        self.state.process("dashboard").end()
+        self.switch.end()
+
     def ask_switch(self, line):
         try:
             with self.state.connect("switch.ctl", 5) as sock, sock.makefile("rw") as lines:
@@ -399,9 +403,11 @@ class Demo:
         except DemoError:
             with contextlib.suppress(DemoError), self.state.locked():
                 if not self.running():
-                    self.switch.end()
+                    self.end_switch()
             raise
         memory = self.memory_mib()
+        if dashboard := self.cluster.access.start_dashboard(self.state):
+            progress.say(f"the status page is at {dashboard}")
         progress.say(f"up after {progress.elapsed():.1f} s, {memory} MiB of memory")
         progress.close()
         print(f"http://127.0.0.1:{self.port}/", flush=True)
@@ -461,7 +467,7 @@ class Demo:
         for machine in chosen:
             machine.kill()
         if not self.running():
-            self.switch.end()
+            self.end_switch()
 
     def down(self):
         late = [] if self.stop_host() else [hosts.NAME]
@@ -472,7 +478,7 @@ class Demo:
                 late += self.power_off(running)
         for machine in self.cluster.machines.values():
             machine.gone()
-        self.switch.end()
+        self.end_switch()
         for name in late:
             say(f"{name}: not off in {self.off_seconds} s, switched off")
         return EXIT_NO if late else 0
@@ -562,7 +568,7 @@ def verb_reset(demo, words):
     need(words, 0, "reset")
     with demo.state.locked():
         demo.power_cut(demo.running())
-        demo.switch.end()
+        demo.end_switch()
         for path in (demo.state.disks, demo.state.cluster, demo.state.run, os.path.join(demo.state.path, "host")):
             shutil.rmtree(path, ignore_errors=True)
     return 0

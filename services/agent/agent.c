@@ -29,6 +29,8 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/worker/worker.h"
+#include "src/worker/events.h"
+#include "services/operator/roles.h"
 
 enum { TERMINATION_MS = 2000, HANG_UP_MS = 1000, PORT_CLASS_PATH_MAX = 64 };
 
@@ -143,6 +145,9 @@ _Noreturn static void become(char *const argv[], int input, const int pipes[STRE
 	    dup2(pipes[STREAM_ERR][1], 2) < 0)
 		_exit(111);
 	signal(SIGPIPE, SIG_DFL);
+	const enum operator_role role = argv[1] ? operator_role_needed(argv + 1) : OPERATOR_READ;
+	if (role == OPERATOR_OPERATE || role == OPERATOR_ADMIN)
+		event_record_command(argv + 1, "the VM's host");
 	execv("/proc/self/exe", argv);
 	log_warn("cannot run /proc/self/exe");
 	_exit(111);

@@ -31,6 +31,7 @@
 #include "src/cli/client.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
+#include "src/worker/metrics.h"
 
 #define LOOK_MS	     15000
 #define LOOK_SOON_MS 500
@@ -62,13 +63,14 @@ struct keeper {
 	struct timespec changed[PAIR_KINDS]; /* the directories' times, when that was last done */
 	struct refusal refusal[CLUSTER_SHARES_MAX], silence; /* of a site; of all */
 	time_t looked[CLUSTER_SHARES_MAX];		     /* see struct renewal; 0: not yet */
+	time_t expires[CLUSTER_SHARES_MAX];
 	char missing[TEXT_BYTES], alarm[TEXT_BYTES];
 };
 
 /* What visitors of a site see. */
 struct choice {
 	enum pair_kind kind; /* PAIR_KINDS: nothing */
-	time_t from;
+	time_t from, until;
 	char problem[PAIR_WHY_BYTES]; /* of the operator's own one */
 };
 
@@ -168,6 +170,7 @@ static bool is_good(const char *path, enum pair_kind kind, const struct words *n
 		memcpy(choice->problem, why, sizeof(why));
 	if (good)
 		choice->from = pair.from;
+	choice->until = pair.until;
 	arena_free(&arena);
 	return good;
 }
@@ -368,6 +371,8 @@ static void tend(struct keeper *keeper, const struct cluster_share *share, bool 
 	if (ask && choice.kind != PAIR_OWN && renew(keeper, &arena, share, &names))
 		choose(keeper, share->name, &names, &choice);
 	arena_free(&arena);
+	keeper->expires[share - keeper->cluster->share] =
+		choice.kind == PAIR_KINDS ? 0 : choice.until;
 	if (ask || !keeper->authority)
 		tell(keeper, share, &choice);
 }
@@ -420,6 +425,17 @@ static void tend_all(struct keeper *keeper)
 	worker_alarm(keeper->alarm, false);
 }
 
+static void publish(const struct keeper *keeper)
+{
+	metrics_begin();
+	for (size_t i = 0; keeper->ours_ms && i < keeper->cluster->share_count; i++)
+		if (keeper->expires[i])
+			metrics_put_site("certificate_expiry_timestamp_seconds",
+					 keeper->cluster->share[i].name,
+					 (uint64_t)keeper->expires[i]);
+	metrics_publish();
+}
+
 /* An operator on this node sees at once what comes of it; what the other node did is seen later. */
 static void wait_for_change(int changes, int ms)
 {
@@ -469,6 +485,7 @@ int certificates_worker(int argc, char **argv)
 			inotify_add_watch(changes, own, IN_MOVED_TO | IN_DELETE);
 			tend_all(&keeper);
 		}
+		publish(&keeper);
 		const uint64_t now_ms = loop_now_ms();
 		const bool soon = keeper.ours_ms == 0 && now_ms - start_ms < SOON_MS;
 		uint64_t ms = soon ? LOOK_SOON_MS : LOOK_MS;

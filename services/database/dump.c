@@ -135,7 +135,8 @@ static bool await_writer(pid_t writer, int fd)
 
 int dump_write(const char *database, const char *socket, const char *preamble, int fd)
 {
-	static const char *const gzip[] = {CLIENT_GZIP, "-c", NULL};
+	/* A small change of the data is then a small change for restic and rsync. */
+	static const char *const gzip[] = {CLIENT_GZIP, "-c", "--rsyncable", NULL};
 	static struct broken_views views;
 	int between[2];
 

@@ -137,23 +137,36 @@ static void remove_old_copies(const char *copies, time_t now)
 		closedir(dir);
 }
 
+static int write_copy(const struct load *load, int fd)
+{
+	char preamble[sizeof(EMPTY_DATABASE) + sizeof(load->collation)];
+
+	snprintf(preamble, sizeof(preamble), EMPTY_DATABASE, load->collation);
+	return dump_write(load->request->database, load->request->socket, preamble, fd);
+}
+
+int load_write_copy(const struct load_request *request, int fd)
+{
+	struct load load = {.request = request};
+
+	return ask_server(&load) < 0 ? -1 : write_copy(&load, fd);
+}
+
 static int save_copy(struct load *load)
 {
 	const struct load_request *request = load->request;
 	const time_t now = time(NULL);
-	char preamble[sizeof(EMPTY_DATABASE) + sizeof(load->collation)], stamp[32];
+	char stamp[32];
 	struct tm utc;
 
 	remove_old_copies(load->copies, now);
 	strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H%M%SZ", gmtime_r(&now, &utc));
 	snprintf(load->copy, sizeof(load->copy), "%s/%s.%s.%d" DUMP_SUFFIX, load->copies,
 		 request->site, stamp, (int)getpid());
-	snprintf(preamble, sizeof(preamble), EMPTY_DATABASE, load->collation);
 	const int fd = open(load->copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		log_warn("create %s", load->copy);
-	const int result =
-		fd < 0 ? -1 : dump_write(request->database, request->socket, preamble, fd);
+	const int result = fd < 0 ? -1 : write_copy(load, fd);
 	if (fd >= 0)
 		close(fd);
 	if (result < 0) {
@@ -299,7 +312,7 @@ int load_database(const struct load_request *request)
 		load.input = load_input_open(request->file, load.copies);
 	if (load.input >= 0 && check(&load) == 0 &&
 	    (request->without_copy || save_copy(&load) == 0))
-		result = run(&load);
+		result = request->only_check ? 0 : run(&load);
 	else
 		report_unchanged(request);
 	if (load.input >= 0)

@@ -18,9 +18,12 @@ struct load_request {
 	const char *database, *password; /* the user has the database's name */
 	const char *file;		 /* plain or gzip; NULL: standard input */
 	bool without_copy;		 /* skips step 2 */
+	bool only_check;		 /* ends after step 1 */
 };
 
 /* -1 with a message printed that says what state the database is in. */
 int load_database(const struct load_request *request);
+/* Only step 2, into that file. Needs no password. -1 with a message printed. */
+int load_write_copy(const struct load_request *request, int fd);
 
 #endif

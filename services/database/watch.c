@@ -18,6 +18,7 @@
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
+#include "src/worker/metrics.h"
 
 #define IDLE_MS	    1000
 #define BUSY_MS	    200 /* between two looks while a site's statement runs */
@@ -116,6 +117,23 @@ static void set_alarm(struct watcher *w, const char *text)
 	worker_alarm(text, false);
 }
 
+static void publish(const struct server_view *view)
+{
+	metrics_begin();
+	metrics_put("database_memory_bytes", view->memory_bytes);
+	for (const struct watched_site *site = view->site; site < view->site + view->site_count;
+	     site++) {
+		uint64_t connections = 0;
+		if (!site->share)
+			continue;
+		for (size_t i = 0; i < view->session_count; i++)
+			connections += view->session[i].site == site;
+		metrics_put_site("database_bytes", site->share->name, site->table_bytes);
+		metrics_put_site("database_connections", site->share->name, connections);
+	}
+	metrics_publish();
+}
+
 static void report(struct watcher *w)
 {
 	char text[ALARM_BYTES] = "";
@@ -123,6 +141,7 @@ static void report(struct watcher *w)
 
 	if (!to)
 		return;
+	publish(&w->view);
 	limits_print_alarm(&w->view, to);
 	fclose(to);
 	set_alarm(w, text);

@@ -39,6 +39,10 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 	put_rule(out, "root", web_site(site)->root);
 	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
+	if (site->suspended)
+		put_rule(out, "suspended", "");
+	if (web_site(site)->dashboard)
+		put_rule(out, "dashboard", "");
 	put_each(out, "closed", &web_site(site)->closed, 1);
 	put_each(out, "no-php", &web_site(site)->no_php, 1);
 	put_each(out, "password", &web_site(site)->passwords, 2);

@@ -5,6 +5,7 @@
 #include "services/mail/relay.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
+#include "src/syntax/values.h"
 
 #define MAIL_LIMIT_MAX 1000000
 
@@ -13,23 +14,9 @@ static bool set_relay(struct parser *parser, const struct place *place, const ch
 	return value_mail_relay(parser->arena, place, value, mail_relay(parser->cluster));
 }
 
-/* All of the line, blanks included; in quotes as elsewhere, where it has a # after a blank. */
 static bool set_password(const struct place *place, const char *value, void *field)
 {
-	char *out = field;
-	const size_t length = strlen(value);
-	const bool quoted = length > 2 && strchr("\"'", *value) && value[length - 1] == *value;
-	size_t used = 0;
-
-	if (length >= MAIL_PASSWORD_BYTES)
-		return place_wrong(place, "found more than %d bytes", MAIL_PASSWORD_BYTES - 1);
-	for (size_t i = quoted; i < length - quoted; i++) {
-		if (quoted && *value == '"' && value[i] == '\\' && i + 2 < length)
-			i++;
-		out[used++] = value[i];
-	}
-	out[used] = '\0';
-	return true;
+	return value_secret(place, value, field, MAIL_PASSWORD_BYTES);
 }
 
 static const struct key top_keys[] = {

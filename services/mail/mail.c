@@ -32,6 +32,7 @@
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
+#include "src/worker/metrics.h"
 
 #define TURNS_MAX    8	   /* at a time; each has one connection to the relay */
 #define PASS_MS	     5000  /* between two looks for changed queues */
@@ -270,6 +271,17 @@ static void send_status(struct mailer *mailer)
 		      mailer->no_relay ? ": the relay does not take them" : "");
 }
 
+static void publish(const struct mailer *mailer)
+{
+	metrics_begin();
+	metrics_put("mail_sent_total", mailer->taken);
+	metrics_put("mail_refused_total", mailer->refused);
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		metrics_put_site("mail_waiting", mailer->site[i].config->name,
+				 mailer->site[i].last.waiting);
+	metrics_publish();
+}
+
 /* ---- the main loop */
 
 /* Until a turn ends, or that time. False: the service is to stop. */
@@ -301,6 +313,7 @@ static void run(struct mailer *mailer)
 		}
 		start_turns(mailer);
 		send_status(mailer);
+		publish(mailer);
 	} while (await_turns(mailer, pass_ms));
 
 	/* Each finishes its present message, which would else be sent twice. */
@@ -332,7 +345,8 @@ static int open_root(const char *directory)
 	const struct landlock_rule rules[] = {{"/", LANDLOCK_READ},
 					      {"/dev/null", LANDLOCK_WRITE},
 					      {directory, LANDLOCK_RENAME},
-					      {counts, LANDLOCK_WRITE}};
+					      {counts, LANDLOCK_WRITE},
+					      {metrics_directory(), LANDLOCK_WRITE}};
 	const int root = served_open(AT_FDCWD, directory, O_DIRECTORY);
 
 	if (root < 0)

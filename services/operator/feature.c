@@ -190,7 +190,7 @@ static const struct variable variables[] = {
 
 static const struct verb verbs[] = {
 	{"host-key", cmd_host_key, "", "print this node's public SSH host key"},
-	{"cluster", cmd_client, "create FILE --images=DIR [--yes]",
+	{"cluster", cmd_client, "create FILE --images=DIR [--restore=REPOSITORY] [--yes]",
 	 "install a cluster on rented machines"},
 	{"cluster", cmd_client,
 	 "upgrade --images=DIR|--back [--timeout=SECONDS] [--pause=SECONDS] [--yes]",

@@ -19,11 +19,14 @@ static const struct rule {
 	const char *options; /* besides --json and --help */
 } rules[] = {
 	{OPERATOR_READ, "status why help audit", ANY, ""},
-	{OPERATOR_READ, "log", ANY, "--follow -f --lines -n"},
+	{OPERATOR_READ, "log events", ANY, "--follow -f --lines -n --since --grep"},
+	{OPERATOR_READ, "dashboard diagram metrics backup", "", "--follow -f"},
 	{OPERATOR_READ, "members", "", "--stats --watch"},
 	{OPERATOR_READ,
 	 "lease fence timers quota database certificate config host-key version machine", "", ""},
-	{OPERATOR_READ, "site", "list", ""},
+	{OPERATOR_READ, "site backup", "list", ""},
+	{OPERATOR_OPERATE, "backup", "now", ""},
+	{OPERATOR_OPERATE, "notify", "test", ""},
 	{OPERATOR_OPERATE, "start stop restart reload kill drain undrain", ANY,
 	 "--force --no-wait"},
 	{OPERATOR_OPERATE, "scale", ANY, "--default --no-wait"},
@@ -68,7 +71,8 @@ static bool matches(const struct rule *rule, char *const word[])
 		if (**word == '-' && !is_listed(rule->options, *word) &&
 		    !is_listed("--json --help -h", *word))
 			return false;
-		if (strchr(*word, '/'))
+		if (strchr(*word, '/') && !is_listed("--grep", *word) &&
+		    strcmp(word[-1], "--grep") != 0)
 			return false;
 		if (**word != '-' && !first)
 			first = *word;

@@ -31,6 +31,7 @@
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
 #include "src/worker/worker.h"
+#include "src/worker/events.h"
 
 #define INPUT	      "--input="
 #define INPUT_MAX     (1 << 20) /* fs.pipe-max-size */
@@ -200,6 +201,9 @@ static int authorize_and_run(struct request *request, size_t others)
 	}
 	if (others >= COMMANDS_MAX * ((size_t)key->role + 1))
 		return refuse(request, EXIT_NO, "too many commands are running on this node");
+	if (request->needed > OPERATOR_READ)
+		event_record_command(request->verb, "%.40s (%.15s) from %s", key->comment,
+				     request->session.forced, request->session.address);
 	return run(request, &context);
 }
 

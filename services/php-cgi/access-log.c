@@ -32,6 +32,8 @@
 #include "src/base/socket.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
+#include "services/php-cgi/traffic.h"
+#include "src/worker/metrics.h"
 
 #define EVERY	      "--every="
 #define EVERY_S	      30
@@ -43,13 +45,15 @@
 #define ADDRESSES_MAX 128
 
 struct access_log {
-	const char *path, *root, *script;
+	const char *path, *site, *root, *script;
 	int fd;
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];
 	size_t addresses;
 	uint32_t every_ms;
 	off_t shown; /* our own log has the lines up to here */
+	struct traffic traffic;
+	const char *alarm;
 };
 
 /* Whole lines of the file. */
@@ -68,7 +72,8 @@ static void forget(const struct access_log *log, off_t end)
 
 /* The lines that begin at `from` and end by `until`, as many as go at once. They are good until the
  * next call. */
-static struct portion read_portion(const struct access_log *log, off_t from, off_t until)
+static struct portion read_portion(const struct access_log *log, off_t from, off_t until,
+				   struct traffic *traffic)
 {
 	static char text[AT_ONCE];
 	const ssize_t n = pread(log->fd, text, (size_t)MIN(MAX(until - from, 0), AT_ONCE), from);
@@ -79,10 +84,11 @@ static struct portion read_portion(const struct access_log *log, off_t from, off
 		begin++;
 	while (end > begin && text[end - 1] != '\n')
 		end--;
-	return (struct portion){.lines = text + begin,
-				.bytes = end - begin,
-				.end = from + (off_t)end,
-				.full = n == AT_ONCE};
+	return (struct portion){
+		.lines = text + begin,
+		.bytes = traffic_take(traffic, text + begin, end - begin, time(NULL)),
+		.end = from + (off_t)end,
+		.full = n == AT_ONCE};
 }
 
 /* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
@@ -99,10 +105,11 @@ static struct portion look(struct access_log *log)
 		forget(log, data);
 	}
 	for (;;) {
-		const struct portion news = read_portion(log, MAX(data, log->shown), st.st_size);
+		const struct portion news =
+			read_portion(log, MAX(data, log->shown), st.st_size, &log->traffic);
 
 		if (news.bytes == 0)
-			return read_portion(log, data, log->shown);
+			return read_portion(log, data, log->shown, NULL);
 		if (write(STDOUT_FILENO, news.lines, news.bytes) < 0)
 			log_warn("our own log");
 		log->shown = news.end;
@@ -147,6 +154,26 @@ static bool wait_for(int signals, int changes, int ms)
 	return wait[0].revents != 0;
 }
 
+/* Returns whether there is an alarm. */
+static bool publish(struct access_log *log)
+{
+	static char errors[256];
+	const char *alarm = full_alarm(log->path, log->site);
+
+	traffic_print(&log->traffic, log->site, metrics_begin());
+	metrics_publish();
+	if (!alarm && traffic_only_errors(&log->traffic, time(NULL))) {
+		snprintf(errors, sizeof(errors),
+			 "errors: the pages of %s give only errors; see `log php-cgi@%s` on a php "
+			 "node",
+			 log->site, log->site);
+		alarm = errors;
+	}
+	if (alarm != log->alarm)
+		worker_alarm(alarm ? alarm : "", false);
+	return (log->alarm = alarm);
+}
+
 /* Nothing wakes us while the site has no visitors. */
 static void follow(struct access_log *log, int signals, int changes)
 {
@@ -155,7 +182,7 @@ static void follow(struct access_log *log, int signals, int changes)
 	for (bool stop = false; !stop;) {
 		const struct portion oldest = look(log);
 		const uint64_t now_ms = loop_now_ms();
-		const int rest_ms = full_look(log->path) ? LOOK_MS : -1;
+		const int rest_ms = publish(log) ? LOOK_MS : -1;
 
 		if (oldest.bytes == 0)
 			stop = wait_for(signals, changes, rest_ms) ||
@@ -195,6 +222,7 @@ int access_log_worker(int argc, char **argv)
 		return 2;
 	}
 	const char *path = log.path = argv[1];
+	log.site = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
 	log.root = argv[2];
 	log.script = argv[3];
 	log.port = (uint16_t)port;

@@ -6,16 +6,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
-
-#include "src/worker/worker.h"
+#include <stdbool.h>
 
 #define ALARM_MINUTES 10
 
-bool full_look(const char *log)
+const char *full_alarm(const char *log, const char *site)
 {
-	static bool raised;
-	const char *slash = strrchr(log, '/'), *site = slash ? slash + 1 : log;
-	char text[PATH_MAX];
+	static char text[PATH_MAX];
 	struct stat st;
 
 	snprintf(text, sizeof(text), "%.*s.%s.full", (int)(site - log), log, site);
@@ -25,8 +22,5 @@ bool full_look(const char *log)
 		 "requests: %s had too many requests under way in the last %d minutes, and its "
 		 "clients got 503; find out why its pages wait, or raise its key requests",
 		 site, ALARM_MINUTES);
-	if (full != raised)
-		worker_alarm(full ? text : "", false);
-	raised = full;
-	return full;
+	return full ? text : NULL;
 }

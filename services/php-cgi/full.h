@@ -5,10 +5,7 @@
 #ifndef SUPERVISOR_SERVICES_PHP_CGI_FULL_H
 #define SUPERVISOR_SERVICES_PHP_CGI_FULL_H
 
-#include <stdbool.h>
-
-/* Raises or ends the alarm. `log`: the path of the site's log, whose last part is the site's name.
- * Returns whether there is one. */
-bool full_look(const char *log);
+/* Its text, or NULL. `log`: the path of the site's log, whose last part is `site`. */
+const char *full_alarm(const char *log, const char *site);
 
 #endif

@@ -26,6 +26,7 @@
 #include "src/process/cgroup.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
+#include "src/worker/metrics.h"
 
 #define INTERVAL_MS    5000
 #define SITES_MAX      (2 * CLUSTER_SHARES_MAX) /* removed ones may still be stopping */
@@ -151,6 +152,7 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 	const long processors = sysconf(_SC_NPROCESSORS_ONLN);
 	const size_t prefix = strlen(CGROUP_SLICE);
 
+	FILE *metrics = metrics_begin();
 	now->count = 0;
 	rewinddir(tree);
 	for (const struct dirent *entry; now->count < SITES_MAX && (entry = readdir(tree));) {
@@ -171,8 +173,14 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 		usage_update(&site->usage, &sample, processors > 0 ? (unsigned)processors : 1);
 		if (usage_is_stuck(&site->usage))
 			kill_service(slice, largest.name);
+		metrics_put_site("memory_bytes", site->name,
+				 read_number(slice, "memory.current", ""));
+		metrics_put_site("memory_limit_bytes", site->name, sample.memory_max_bytes);
+		fprintf(metrics, "supervisor_site_cpu_seconds_total{site=\"%s\"} %.3f\n",
+			site->name, (double)sample.cpu_us / 1e6);
 		close(slice);
 	}
+	metrics_publish();
 }
 
 int site_limits_worker(int argc, char **argv)

@@ -22,6 +22,7 @@
 #include "src/site/serving.h"
 #include "src/site/staging.h"
 #include "src/worker/worker.h"
+#include "src/worker/metrics.h"
 
 #define LOOK_MS		10000
 #define NEAR_PERCENT	90
@@ -176,13 +177,20 @@ static void look(const struct cluster *cluster, struct site site[CLUSTER_SHARES_
 	const struct disk disk = read_disk();
 	char status[ALARM_BYTES] = "", alarm[ALARM_BYTES] = "";
 	struct usage usage;
+	FILE *metrics = metrics_begin();
 
+	metrics_put("disk_free_bytes", disk.free_bytes);
+	metrics_put("disk_size_bytes", disk.all_bytes);
+	fprintf(metrics, "# _free %lu\n", disk.free_bytes >> 20); /* MiB, for the status page */
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
 		if (limits_read(DRBD_DEVICE, share->user, &usage) < 0)
 			continue;
 		if (table)
 			table_put(table, share->name, &usage);
+		metrics_put_site("disk_bytes", share->name, usage.bytes);
+		metrics_put_site("quota_bytes", share->name, usage.bytes_limit);
+		fprintf(metrics, "# %s %lu\n", share->name, usage.bytes >> 20);
 		update(share, &site[i], &usage, &disk);
 		if (site[i].fill != FILL_WELL)
 			append(status, ", ", "%s: %s", share->name, words[site[i].fill]);
@@ -190,6 +198,7 @@ static void look(const struct cluster *cluster, struct site site[CLUSTER_SHARES_
 	}
 	if (!table || fclose(table) != 0 || rename(TABLE_FILE ".new", TABLE_FILE) < 0)
 		log_warn("write %s", TABLE_FILE);
+	metrics_publish();
 	worker_status("%s", status);
 	worker_alarm(alarm, false);
 }

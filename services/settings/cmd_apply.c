@@ -323,7 +323,9 @@ int apply_edit(const struct client_options *options, cluster_editor *edit)
 	if (!text || bundle_add_cluster_file(&new, text) < 0 ||
 	    bundle_add_folders(&new, present.bundle.archive, present.bundle.used) < 0)
 		return EXIT_NO;
-	return propose(options, &channel, &present, &new);
+	const int code = propose(options, &channel, &present, &new);
+	channel_close(&channel); /* the service takes one caller at a time */
+	return code;
 }
 
 int cmd_apply(int argc, char **argv)

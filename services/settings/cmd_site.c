@@ -1,4 +1,4 @@
-/* supervisor site list | add NAME [KEY=VALUE…] | remove SITE */
+/* supervisor site list | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -15,6 +15,9 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"
+#include "services/settings/cmd_site.h"
+#include "services/lighttpd/site.h"
+#include "src/syntax/host.h"
 
 #define DATA "/data"
 
@@ -55,28 +58,66 @@ static uint32_t choose_user(const struct cluster *cluster, const char *name)
 	return user;
 }
 
+static bool name_of(const char *host, char name[NAME_BYTES])
+{
+	if (site_name(host, name))
+		return true;
+	log_warnx("found \"%s\", expected a host name such as example.org", host);
+	return false;
+}
+
+const char *cmd_site_add(struct arena *arena, const struct cluster *cluster, const char *text,
+			 struct new_site *site)
+{
+	static char name[NAME_BYTES];
+
+	if (!cluster || !name_of(site->host, name))
+		return NULL;
+	if (cluster_find_share(cluster, name)) {
+		log_warnx("the site %s exists already", site->host);
+		return NULL;
+	}
+	site->name = name;
+	site->user = choose_user(cluster, name);
+	return site->user ? site_edit_add(arena, text, cluster, site) : NULL;
+}
+
 static const char *add_site(struct arena *arena, const struct client_options *options,
 			    const char *text)
 {
-	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
-	char name[NAME_BYTES];
 	struct new_site site = {.host = options->argument[1],
-				.name = name,
 				.setting = options->argument + 2,
 				.settings = (size_t)options->arguments - 2};
 
-	if (!cluster)
+	return cmd_site_add(arena, current_parse(arena, "cluster.conf", text), text, &site);
+}
+
+/* The short name stays, so nothing moves. The old host names stay too, so no link breaks. */
+static const char *rename_site(struct arena *arena, const struct client_options *options,
+			       const char *text)
+{
+	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
+	const struct cluster_share *site =
+		cluster ? cluster_find_share(cluster, options->argument[1]) : NULL;
+	char name[NAME_BYTES], host[HOST_BYTES];
+	struct words old = {0};
+
+	if (!site)
+		log_warnx("there is no site %s; `supervisor site list` shows them",
+			  options->argument[1]);
+	if (!site || !name_of(options->argument[2], name) ||
+	    !site_names(arena, cluster, site, &old))
 		return NULL;
-	if (!site_name(site.host, name)) {
-		log_warnx("found \"%s\", expected a host name such as example.org", site.host);
-		return NULL;
-	}
-	if (cluster_find_share(cluster, name)) {
-		log_warnx("the site %s exists already", site.host);
-		return NULL;
-	}
-	site.user = choose_user(cluster, name);
-	return site.user ? site_edit_add(arena, text, cluster, &site) : NULL;
+	if (!host_normalize(options->argument[2], host))
+		memcpy(host, name, NAME_BYTES);
+	const char *lines = strcmp(name, site->name) == 0
+				    ? ""
+				    : arena_printf(arena, "short-name = %s\n", site->name);
+	for (size_t i = 0; lines && i < old.count; i++)
+		if (strcmp(old.word[i], host) != 0)
+			lines = arena_printf(arena, "%snames = %s\n", lines, old.word[i]);
+	return lines ? site_edit_change(arena, text, site->section, host, "short-name names", lines)
+		     : NULL;
 }
 
 static const char *remove_site(struct arena *arena, const struct client_options *options,
@@ -91,7 +132,8 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 		log_warnx("warning: %s becomes the first site, and gets the requests for unknown "
 			  "host names",
 			  cluster->share[1].host);
-	return site_edit_remove(arena, text, name);
+	const struct cluster_share *site = cluster_find_share(cluster, name);
+	return site_edit_remove(arena, text, site ? site->section : name);
 }
 
 static void print_json(const struct cluster *cluster)
@@ -125,8 +167,7 @@ static void print_json(const struct cluster *cluster)
 static int list_sites(const struct client_options *options)
 {
 	static struct arena arena;
-	const char *path = current_path(&arena, options->run_dir);
-	const struct cluster *cluster = current_parse(&arena, path, current_read(&arena, path));
+	const struct cluster *cluster = current_cluster(&arena, options->run_dir);
 
 	if (!cluster)
 		return EXIT_NO;
@@ -156,5 +197,7 @@ int cmd_site(int argc, char **argv)
 		return apply_edit(&options, add_site);
 	if (strcmp(action, "remove") == 0 && options.arguments == 2)
 		return apply_edit(&options, remove_site);
-	return usage_error(argv[0], "expected list, add NAME or remove SITE");
+	if (strcmp(action, "rename") == 0 && options.arguments == 3)
+		return apply_edit(&options, rename_site);
+	return usage_error(argv[0], "expected one of these forms");
 }

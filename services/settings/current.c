@@ -47,3 +47,10 @@ const struct cluster *current_parse(struct arena *arena, const char *path, const
 	log_findings(&report);
 	return cluster;
 }
+
+const struct cluster *current_cluster(struct arena *arena, const char *run_dir)
+{
+	const char *path = current_path(arena, run_dir);
+
+	return current_parse(arena, path, current_read(arena, path));
+}

@@ -9,5 +9,7 @@
 const char *current_path(struct arena *arena, const char *run_dir);
 const char *current_read(struct arena *arena, const char *path);
 const struct cluster *current_parse(struct arena *arena, const char *path, const char *text);
+/* All three steps. */
+const struct cluster *current_cluster(struct arena *arena, const char *run_dir);
 
 #endif

@@ -11,6 +11,7 @@ static const struct verb verbs[] = {
 	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
 	 "add a site with a free user and address"},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files"},
+	{"site", cmd_site, "rename SITE NAME [--yes]", "change the main host name of a site"},
 	{0},
 };
 

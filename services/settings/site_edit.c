@@ -104,35 +104,96 @@ static bool is_section_of(const struct line *line, const char *name)
 	       site_name(line->value, found) && strcmp(found, name) == 0;
 }
 
-/* Where that line begins, or the empty line before it. */
-static size_t section_start(const struct lines *lines, int number)
+/* A cluster file in parts. */
+struct section {
+	const char *before, *header, *keys, *after;
+};
+
+static size_t line_start(const struct lines *lines, int number)
 {
 	size_t at = 0;
 
 	while (number > 1)
 		number -= lines->text[at++] == '\n';
-	return at > 1 && lines->text[at - 2] == '\n' ? at - 1 : at;
+	return at;
 }
 
-const char *site_edit_remove(struct arena *arena, const char *text, const char *name)
+/* The text from *at to `end`, where *at is afterwards. */
+static const char *take(const struct lines *lines, size_t *at, size_t end)
+{
+	const size_t start = *at;
+
+	*at = end < lines->size ? end : lines->size;
+	return allocated(arena_strndup(lines->arena, lines->text + start, *at - start));
+}
+
+static bool is_listed(const char *list, const char *key)
+{
+	for (const char *at = list; (at = strstr(at, key)); at++)
+		if ((at == list || at[-1] == ' ') && strcspn(at, " ") == strlen(key))
+			return true;
+	return false;
+}
+
+static bool split(struct arena *arena, const char *text, const char *name, const char *dropped,
+		  struct section *section)
 {
 	static struct config_report ignored;
 	struct lines lines;
 	struct line line;
 	bool found = false;
+	size_t at = 0;
 
 	if (lines_init(&lines, arena, &ignored, "cluster.conf", text, strlen(text)))
 		while (!found && lines_next(&lines, &line))
 			found = is_section_of(&line, name);
 	if (!found) {
 		log_warnx("there is no site %s; `supervisor site list` shows them", name);
-		return NULL;
+		return false;
 	}
-	const size_t start = section_start(&lines, line.number);
-	size_t end = lines.at;
-	while (lines_next(&lines, &line) && line.kind == LINE_PAIR)
-		end = lines.at;
-	end = end < lines.size ? end : lines.size;
-	return allocated(arena_printf(arena, "%.*s%.*s", (int)start, lines.text,
-				      (int)(lines.size - end), lines.text + end));
+	section->before = take(&lines, &at, line_start(&lines, line.number));
+	section->header = take(&lines, &at, lines.at);
+	section->keys = "";
+	while (lines_next(&lines, &line) && line.kind == LINE_PAIR) {
+		const char *comments = take(&lines, &at, line_start(&lines, line.number));
+		const char *pair = take(&lines, &at, lines.at);
+		const bool kept = !is_listed(dropped, line.key);
+		section->keys = allocated(
+			arena_printf(arena, "%s%s%s%s", section->keys, comments, kept ? pair : "",
+				     kept && lines.text[at - 1] != '\n' ? "\n" : ""));
+	}
+	section->after = take(&lines, &at, lines.size);
+	return true;
+}
+
+const char *site_edit_remove(struct arena *arena, const char *text, const char *name)
+{
+	struct section s;
+
+	if (!split(arena, text, name, "", &s))
+		return NULL;
+	const int length = (int)strlen(s.before);
+	const bool empty_line = length > 1 && s.before[length - 2] == '\n';
+	return allocated(arena_printf(arena, "%.*s%s", length - empty_line, s.before, s.after));
+}
+
+const char *site_edit_keys(struct arena *arena, const char *text, const char *name,
+			   const char *dropped)
+{
+	struct section s;
+
+	return split(arena, text, name, dropped, &s) ? s.keys : NULL;
+}
+
+const char *site_edit_change(struct arena *arena, const char *text, const char *name,
+			     const char *host, const char *dropped, const char *added)
+{
+	struct section s;
+
+	if (!split(arena, text, name, dropped, &s))
+		return NULL;
+	if (host)
+		s.header = allocated(arena_printf(arena, "[site %s]\n", host));
+	return allocated(
+		arena_printf(arena, "%s%s%s%s%s", s.before, s.header, s.keys, added, s.after));
 }

@@ -1,4 +1,4 @@
-/* Adds and removes a site's section in the text of a cluster file. All other lines stay. Results
+/* Adds, changes and removes a site's section in the text of a cluster file. All other lines stay. Results
  * are in the arena, or NULL after a message. */
 #ifndef SERVICES_SETTINGS_SITE_EDIT_H
 #define SERVICES_SETTINGS_SITE_EDIT_H
@@ -18,5 +18,11 @@ const char *site_edit_add(struct arena *arena, const char *text, const struct cl
 			  const struct new_site *site);
 /* Comments before the section and after its last key stay. */
 const char *site_edit_remove(struct arena *arena, const char *text, const char *name);
+/* The lines of a section, without its header and the keys in `dropped`: "KEY KEY". */
+const char *site_edit_keys(struct arena *arena, const char *text, const char *name,
+			   const char *dropped);
+/* Drops those keys, and adds lines. `host`: for a new header; NULL: it stays. */
+const char *site_edit_change(struct arena *arena, const char *text, const char *name,
+			     const char *host, const char *dropped, const char *added);
 
 #endif

@@ -43,7 +43,7 @@ void removed_sites_warn(struct difference_text old, struct difference_text new)
 		if (added)
 			log_warnx("warning: renaming a section moves nothing: a new site starts "
 				  "empty, or with its seed. To give %s another host name, keep its "
-				  "section and add `names = %s`",
+				  "section and add `names = %s`, or use `site rename`",
 				  site->name, added->name);
 	}
 	arena_free(&arena);

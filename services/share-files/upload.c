@@ -66,18 +66,6 @@ static void send_line(const struct upload *u, const char *line)
 		socket_send_all(u->client, "\n", 1);
 }
 
-/* Names and text from an archive must not end the line, or command the operator's terminal. */
-static void make_printable(char *text)
-{
-	while (*text != '\0') {
-		const size_t length = utf8_length(text);
-		if (length == 0 || utf8_is_control(text))
-			*text++ = '?';
-		else
-			text += length;
-	}
-}
-
 /* One line to the client; how it ended is kept until all is put away. */
 __attribute__((format(printf, 3, 4))) static void tell(struct upload *u, char kind, const char *fmt,
 						       ...)
@@ -88,7 +76,8 @@ __attribute__((format(printf, 3, 4))) static void tell(struct upload *u, char ki
 	va_start(ap, fmt);
 	vsnprintf(line + 1, sizeof(line) - 1, fmt, ap);
 	va_end(ap);
-	make_printable(line + 1);
+	/* Names and text from an archive must not end the line, or command a terminal. */
+	utf8_make_printable(line + 1);
 	if (kind == UPLOAD_DONE || kind == UPLOAD_FAILED)
 		memcpy(u->end, line, sizeof(line));
 	else

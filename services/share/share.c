@@ -179,6 +179,9 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	inet_ntop(AF_INET, &context->self->address.address, client, sizeof(client));
 	snprintf(source, sizeof(source), "%s:/%s", server, share->name);
 	/*
+	 * nosharecache: a long download keeps the mount of a suspended site alive. The next mount
+	 * must not get its cached files, which a restore has replaced.
+	 *
 	 * lookupcache=pos: a file that another node has just made is found at once, where the
 	 * default remembers for as long as actimeo says that it was not there. A visitor who stays
 	 * with one node sees what he has made all the same.
@@ -196,10 +199,11 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	for (;;) {
 		snprintf(data, sizeof(data),
 			 "vers=4.%d,proto=tcp,port=%d,hard,timeo=50,retrans=2,rsize=1048576,"
-			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s",
+			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s%s",
 			 minor, NFS_PORT, stays ? "all" : "pos",
 			 told ? "actimeo=300,nocto" : "actimeo=2", server, client,
-			 cached ? ",fsc" : "", waits ? ",write=wait" : "");
+			 cached ? ",fsc" : "", waits ? ",write=wait" : "",
+			 flags & MS_RDONLY ? ",nosharecache" : "");
 		const struct mounting there = {source, directory, data, flags};
 		/* mount(2) itself takes many seconds to notice that nobody listens there, or that
 		 * somebody now does. */

@@ -10,11 +10,27 @@
 #include "src/base/socket.h"
 #include "src/syntax/host.h"
 
+/* The lines "=HOST SITE" have the short name of a renamed site. */
+static bool site_of(const char *user, char site[NAME_BYTES])
+{
+	FILE *keys = fopen(DOOR_KEYS, "re");
+	char *line = NULL, host[SITE_HOST_MAX + 1];
+	size_t room = 0;
+	bool found = false;
+
+	while (keys && !found && getline(&line, &room, keys) > 0)
+		found = sscanf(line, "=%64s %31s", host, site) == 2 && strcmp(host, user) == 0;
+	free(line);
+	if (keys)
+		fclose(keys);
+	return found || site_name(user, site);
+}
+
 static int print_keys(const char *user)
 {
 	char line[4096], site[NAME_BYTES];
 
-	if (!site_name(user, site))
+	if (!site_of(user, site))
 		return 1;
 	const size_t length = strlen(site);
 	FILE *keys = fopen(DOOR_KEYS, "re");
@@ -35,7 +51,7 @@ static int connect_to(const char *user)
 	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES], site[NAME_BYTES];
 
 	errno = EINVAL;
-	if (!site_name(user, site))
+	if (!site_of(user, site))
 		return -1;
 	snprintf(path, sizeof(path), DOOR_SOCKETS "%s", site);
 	return socket_connect(path);

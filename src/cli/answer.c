@@ -58,17 +58,29 @@ void answer_is_whole(void)
 	is_due = false;
 }
 
-int answer_end(int code)
+static void print_json(int code, const char *text)
 {
 	bool first = true;
 
-	if (is_due && !json_has_begun()) {
-		json_open(&first, NULL, '{');
-		json_number(&first, "code", code);
-		json_string(&first, "text", said.text);
-		json_string(&first, "error", errors.text);
-		json_close(&first, '}');
-	}
+	json_open(&first, NULL, '{');
+	json_number(&first, "code", code);
+	json_string(&first, "text", text);
+	json_string(&first, "error", errors.text);
+	json_close(&first, '}');
+}
+
+void answer_text(const char *text)
+{
+	if (is_due)
+		print_json(0, text);
+	else
+		puts(text);
+}
+
+int answer_end(int code)
+{
+	if (is_due && !json_has_begun())
+		print_json(code, said.text);
 	is_due = false;
 	return code;
 }

@@ -10,6 +10,8 @@
 void answer_begin(char **argv);
 /* One line of text for standard output. */
 void answer_line(const char *text);
+/* The whole answer of a verb that has succeeded, of any length. */
+void answer_text(const char *text);
 /* What stands on standard output from now on is a file of somebody's, or lines of JSON, of which
  * there may be none. */
 void answer_is_whole(void);

@@ -15,8 +15,7 @@
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
 #include "src/log/store.h"
-
-#define LINES_DEFAULT 50
+#include "src/cli/line_filter.h"
 
 struct file {
 	char path[512];
@@ -53,61 +52,53 @@ static void print_json(char *line)
 	json_close(&first, '}');
 }
 
-/* The same bytes as lines, each an object. The end of one may come with the next portion. */
-static void convert(const char *bytes, size_t count)
-{
-	static char line[STORE_LINE_BYTES + 64];
-	static size_t used;
+struct reader {
+	struct line_filter filter;
+	bool json;
+	long passed, skipped; /* the first `skipped` lines that pass are not printed */
+};
 
-	for (size_t i = 0; i < count; i++) {
-		if (bytes[i] != '\n' && used < sizeof(line) - 1) {
-			line[used++] = bytes[i];
-			continue;
+/* From the present place to the last whole line. */
+static void copy(int fd, struct reader *reader)
+{
+	char text[16384];
+
+	for (ssize_t n; (n = read(fd, text, sizeof(text))) > 0;) {
+		char *line = text;
+		for (char *end; (end = memchr(line, '\n', (size_t)(text + n - line)));
+		     line = end + 1) {
+			*end = '\0';
+			if (!line_filter_passes(&reader->filter, line) ||
+			    reader->passed++ < reader->skipped)
+				continue;
+			if (reader->json)
+				print_json(line);
+			else
+				puts(line);
 		}
-		line[used] = '\0';
-		used = 0;
-		print_json(line);
+		if (line > text || n < (ssize_t)sizeof(text))
+			lseek(fd, line - (text + n), SEEK_CUR);
+		if (n < (ssize_t)sizeof(text))
+			break;
 	}
-}
-
-/* Copies from the present place to the end. */
-static void copy(int fd, bool json)
-{
-	char buffer[16384];
-	ssize_t n;
-
-	while ((n = read(fd, buffer, sizeof(buffer))) > 0)
-		if (json)
-			convert(buffer, (size_t)n);
-		else
-			fwrite(buffer, 1, (size_t)n, stdout);
 	fflush(stdout);
 }
 
-/* Places fd so that `lines` lines remain; returns how many of them are missing. Files are rotated
- * early: they stay small. */
-static long seek_lines(int fd, long lines)
+/* `before` may be -1. Files are rotated early: they stay small enough to be read twice. */
+static void print_last_lines(int before, int now, struct reader *reader)
 {
-	struct stat st;
-	char *text = NULL;
-	off_t at = 0;
-
-	if (fstat(fd, &st) == 0 && st.st_size > 0)
-		text = malloc((size_t)st.st_size);
-	if (!text)
-		return lines;
-	ssize_t n = pread(fd, text, (size_t)st.st_size, 0);
-	for (at = n; at > 0; at--)
-		if (text[at - 1] == '\n' && at != n && lines-- == 1)
-			break;
-	/* The first line of the file has no newline before it. */
-	long missing = at > 0 ? 0 : lines - 1;
-	lseek(fd, at, SEEK_SET);
-	free(text);
-	return missing < 0 ? 0 : missing;
+	reader->skipped = LONG_MAX;
+	copy(before, reader);
+	copy(now, reader);
+	reader->skipped = reader->passed - reader->filter.lines;
+	reader->passed = 0;
+	lseek(before, 0, SEEK_SET);
+	lseek(now, 0, SEEK_SET);
+	copy(before, reader);
+	copy(now, reader);
 }
 
-static int follow(struct file *now, const struct client_options *options)
+static int follow(struct file *now, const struct client_options *options, struct reader *reader)
 {
 	const char *run_dir = options->run_dir, *name = options->argument[0];
 	_Alignas(struct inotify_event) char events[4096];
@@ -122,11 +113,11 @@ static int follow(struct file *now, const struct client_options *options)
 	}
 	for (;;) {
 		struct stat here, there;
-		copy(now->fd, options->json);
+		copy(now->fd, reader);
 		if (stat(now->path, &there) == 0 && fstat(now->fd, &here) == 0 &&
 		    here.st_ino != there.st_ino) {
 			copy(now->fd,
-			     options->json); /* what came between our last look and the rotation */
+			     reader); /* what came between our last look and the rotation */
 			close(now->fd);
 			if (!open_log(now, run_dir, name, ""))
 				return EXIT_NO;
@@ -155,26 +146,18 @@ int cmd_log(int argc, char **argv)
 	if (client_options(argc, argv, 1, 1, &options) < 0)
 		return EXIT_USAGE;
 	const char *name = options.argument[0];
-	char *rest = NULL;
-	long lines = options.lines ? strtol(options.lines, &rest, 10) : LINES_DEFAULT;
-	if (rest && (*rest || rest == options.lines || lines < 0))
-		return usage_error(argv[0], "found %s, expected a number of lines", options.lines);
+	struct reader reader = {.json = options.json};
+	if (!line_filter_init(&reader.filter, argv[0], &options))
+		return EXIT_USAGE;
 	if (strchr(name, '/') || !open_log(&now, options.run_dir, name, "")) {
 		log_warnx("nothing is kept in %s/log of a service called \"%s\"", options.run_dir,
 			  name);
 		return EXIT_NO;
 	}
 	answer_is_whole();
-	long missing = lines ? seek_lines(now.fd, lines) : (lseek(now.fd, 0, SEEK_END), 0);
-	if (missing > 0 && open_log(&before, options.run_dir, name, ".1")) {
-		if (!is_same(now.fd, before.fd)) {
-			seek_lines(before.fd, missing);
-			copy(before.fd, options.json);
-		}
+	const bool older = open_log(&before, options.run_dir, name, ".1");
+	print_last_lines(older && !is_same(now.fd, before.fd) ? before.fd : -1, now.fd, &reader);
+	if (older)
 		close(before.fd);
-	}
-	if (options.follow)
-		return follow(&now, &options);
-	copy(now.fd, options.json);
-	return EXIT_FINE;
+	return options.follow ? follow(&now, &options, &reader) : EXIT_FINE;
 }

@@ -11,9 +11,10 @@
 /* What was on the command line. A value that was not given is NULL. */
 struct client_options {
 	bool json, help, force, no_wait, check, follow, kexec, as_default, yes, replace, stats,
-		watch, back, cluster;
+		watch, back, cluster, database, keys, suspended;
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;
+	const char *since, *grep, *as_of, *path;
 	const char *for_client; /* client/ reads these options itself */
 	const char *about;	/* whom an answer is about, where that is not clear; else NULL */
 	const char *argument[CLIENT_ARGUMENTS_MAX]; /* what is no option */

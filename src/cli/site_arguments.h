@@ -1,6 +1,6 @@
 /*
  * A site may be called on the command line as its section is: by a long host name, with capitals or
- * umlauts. Verbs know it by site_name() alone.
+ * umlauts. Verbs know it by its short name alone.
  */
 #ifndef SUPERVISOR_CLI_SITE_ARGUMENTS_H
 #define SUPERVISOR_CLI_SITE_ARGUMENTS_H

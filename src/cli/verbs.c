@@ -45,7 +45,8 @@ static const struct verb first_verbs[] = {
 	{"scale", cmd_scale, "SERVICE N|--default [--no-wait]",
 	 "resize a pool until the next boot"},
 	{"kill", cmd_kill, "SERVICE [SIGNAL]", "send a signal to its processes (TERM)"},
-	{"log", cmd_log, "SERVICE [--follow] [--lines=N]", "show the output of a service"},
+	{"log", cmd_log, "SERVICE [--follow] [--lines=N] [--since=TIME] [--grep=PATTERN]",
+	 "show the output of a service"},
 	{0},
 };
 
@@ -307,6 +308,17 @@ static int written(int code)
 	return code ? code : EXIT_NO;
 }
 
+/* Another feature may add an action to a verb: the row whose usage begins with that word. */
+static const struct verb *row_of_action(const struct verb *verb, char **argv)
+{
+	while (*++argv)
+		for (const struct verb *row = verb; verb_is(row, verb->name); row++)
+			if (strlen(*argv) == strcspn(row->usage, " ") &&
+			    strncmp(row->usage, *argv, strlen(*argv)) == 0)
+				return row;
+	return verb;
+}
+
 int verb_run(int argc, char **argv)
 {
 	const struct verb *verb = verb_find(argv[0]);
@@ -318,5 +330,5 @@ int verb_run(int argc, char **argv)
 	if (!verb)
 		return written(answer_end(refuse_verb(argv[0], NULL)));
 	argv[0] = (char *)(uintptr_t)verb->name;
-	return written(answer_end(verb->run(argc, argv)));
+	return written(answer_end(row_of_action(verb, argv)->run(argc, argv)));
 }

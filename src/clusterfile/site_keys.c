@@ -1,6 +1,7 @@
 #include "src/clusterfile/site_keys.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "src/syntax/values.h"
 
@@ -24,6 +25,18 @@ static bool set_user(struct parser *parser, const struct place *place, const cha
 	return true;
 }
 
+static bool set_short_name(struct parser *parser, const struct place *place, const char *value)
+{
+	struct cluster_share *site = parser_site(parser);
+	const bool default_port = site->port == cluster_share_port(site->name);
+
+	if (!value_name(place, value, site->name))
+		return false;
+	if (default_port)
+		site->port = cluster_share_port(site->name);
+	return true;
+}
+
 #define AT(member) offsetof(struct cluster_share, member)
 
 const struct key own_site_keys[] = {
@@ -39,11 +52,19 @@ const struct key own_site_keys[] = {
 	 .set = set_user},
 	{"port", "from the name", "TCP port of the site's PHP workers, 1024 to 32767", 0, KIND_PORT,
 	 .at = AT(port), .least = 1024, .most = 32767},
+	{"suspended", "`no`",
+	 "`yes`: clients get 503, and none of the site's code runs; a restore sets `restoring` or "
+	 "`empty`",
+	 0, KIND_ENUM, .at = AT(suspended), .words = "no yes restoring empty"},
+	{"short-name", "from the name",
+	 "name of the site's directory, database and backups; `site rename` sets it",
+	 .set = set_short_name},
 	{0},
 };
 
 void share_defaults(struct cluster_share *entry)
 {
+	memcpy(entry->section, entry->name, NAME_BYTES);
 	entry->user = SHARE_USER_DEFAULT;
 	entry->port = cluster_share_port(entry->name);
 	feature_set_defaults(KEYS_SITE, &entry->settings);
@@ -65,6 +86,23 @@ static void check_ports(struct parser *parser)
 					cluster->share[i].port, cluster->share[j].name);
 }
 
+/* Commands and logins accept both names of a site, so no other site may have either. */
+static void check_names(struct parser *parser)
+{
+	const struct cluster_share *site = parser->cluster->share;
+
+	for (size_t i = 0; i < parser->cluster->share_count; i++)
+		for (size_t j = 0; j < i; j++)
+			if (strcmp(site[i].name, site[j].name) == 0 ||
+			    strcmp(site[i].name, site[j].section) == 0 ||
+			    strcmp(site[i].section, site[j].section) == 0)
+				config_report_add(parser->report, parser->file,
+						  parser->entry_line[SECTION_SHARE][i],
+						  "site: found the name or short-name of %s a "
+						  "second time, expected names to differ",
+						  site[j].host);
+}
+
 static void place_beside(const struct cluster *cluster, const char *name, const char *role,
 			 struct cluster_share *entry)
 {
@@ -82,6 +120,7 @@ void shares_resolve(struct parser *parser)
 	for (size_t i = 0; i < cluster->share_count; i++)
 		cluster->share[i].address =
 			cluster_data_address(parser, &parser->share_address[i], "address");
+	check_names(parser);
 	check_ports(parser);
 	place_beside(cluster, CERTIFICATES, "web", cluster->certificates);
 	place_beside(cluster, SSH_KEYS, "php", cluster->ssh);

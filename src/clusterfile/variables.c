@@ -31,12 +31,18 @@ bool variable_add_assignment(struct expansion *e, const char *name, const char *
 	return !value[0] || variable_add(e, arena_printf(e->arena, "%s=%s", name, value));
 }
 
+/* Only the data nodes run services for a suspended site. */
+static bool runs_here(const struct expansion *e, const struct cluster_share *site)
+{
+	return !site->suspended || !e->self || strcmp(e->self->role, "data") == 0;
+}
+
 bool variable_add_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site))
 {
 	bool good = true;
 
 	for (size_t i = 0; good && i < e->cluster->share_count; i++)
-		good = !matches(&e->cluster->share[i]) ||
+		good = !matches(&e->cluster->share[i]) || !runs_here(e, &e->cluster->share[i]) ||
 		       variable_add(e, e->cluster->share[i].name);
 	return good;
 }
@@ -57,6 +63,8 @@ static bool read_shares(struct expansion *e)
 
 	for (size_t i = 0; good && i < count; i++) {
 		const struct cluster_share *site = &e->cluster->share[(i + first) % count];
+		if (strcmp(e->name, "shares") == 0 && !runs_here(e, site))
+			continue;
 		good = strcmp(e->name, "ports") == 0 ? variable_add_number(e, site->port)
 						     : variable_add(e, site->name);
 	}

@@ -27,7 +27,7 @@ enum key_scope {
 
 /* The values of all features' keys in one scope: their structs, one after another. */
 struct key_values {
-	_Alignas(max_align_t) unsigned char bytes[1024];
+	_Alignas(max_align_t) unsigned char bytes[2048];
 };
 
 struct feature_keys {

@@ -23,9 +23,13 @@
 #define CERTIFICATES ".certificates"
 #define SSH_KEYS     ".ssh"
 
+enum site_suspension { SITE_SERVED, SITE_SUSPENDED, SITE_RESTORING, SITE_EMPTY };
+
 struct cluster_share {
-	char name[NAME_BYTES]; /* of its directory, services and login: site_name() */
-	const char *host;      /* its main host name; mostly the same */
+	char name[NAME_BYTES];	  /* of its directory, services and login */
+	char section[NAME_BYTES]; /* site_name() of its header; the same without `short-name` */
+	enum site_suspension suspended;
+	const char *host;		       /* its main host name; mostly the same */
 	const struct cluster_address *address; /* of role data */
 	bool nearest;	  /* each node has its own file server: cluster_share_address() */
 	uint32_t user;	  /* uid and gid that own its files and run its pages */

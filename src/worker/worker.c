@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <poll.h>
 
 #include "src/base/log.h"
 #include "src/config/config.h"
@@ -327,5 +328,15 @@ enum worker_order worker_order(int signals)
 	while (read(signals, &info, sizeof(info)) == sizeof(info))
 		if (order != WORKER_STOP)
 			order = info.ssi_signo == SIGHUP ? WORKER_RELOAD : WORKER_STOP;
+	return order;
+}
+
+enum worker_order worker_wait(struct worker_context *context, int signals, int ms)
+{
+	poll(&(struct pollfd){.fd = signals, .events = POLLIN}, 1, ms);
+	const enum worker_order order = worker_order(signals);
+
+	if (order == WORKER_RELOAD)
+		worker_reload(context);
 	return order;
 }

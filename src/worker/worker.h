@@ -78,5 +78,7 @@ enum worker_order { WORKER_NO_ORDER, WORKER_RELOAD, WORKER_STOP };
  * when the first one may come. Then what they ask for; to stop, if both came. */
 int worker_signals(void);
 enum worker_order worker_order(int signals);
+/* Waits at most that long for an order, and carries out a reload. */
+enum worker_order worker_wait(struct worker_context *context, int signals, int ms);
 
 #endif

@@ -262,7 +262,7 @@ def test_killed_foreground_is_cleaned_up_by_down(demo):
     process.stdout.readline()
     process.kill()
     process.communicate()
-    assert len(demo.pids()) == 7
+    assert len(demo.pids()) == 8, "the machines, the switch and the status page"
     demo.run("down")
     assert demo.pids() == []
 

@@ -747,8 +747,9 @@ static const struct refused refused_node[] = {
 	ROW("name = web1\nsecret-key = " KEY_1 "x\n",
 	    "n:2: secret-key: found no such key, expected 32 bytes in base64 (supervisor keygen)"),
 	ROW("name = web1\nkey = " KEY_1 "\nsecret-key = " KEY_1 "\n",
-	    "n:2: key: unknown key, expected name, secret-key, database-key, mail-password, "
-	    "acme-eab or hetzner-token"),
+	    "n:2: key: unknown key, expected name, secret-key, backup-password, backup-user, "
+	    "backup-secret, backup-ssh-key, database-key, mail-password, acme-eab or "
+	    "hetzner-token"),
 	ROW("name = web1\nsecret-key = " KEY_1 "\nacme-eab = c2VjcmV0\n",
 	    "n:3: acme-eab: found something else, expected KEYID:KEY with the key in base64url"),
 	ROW("[node a]\nname = web1\nsecret-key = " KEY_1 "\n",

@@ -1,0 +1,203 @@
+/* Prepares the state `next` of a changeover (changeover.h), from a backup or from a live site. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "services/backup/changeover.h"
+#include "services/backup/clone.h"
+#include "services/backup/request.h"
+#include "services/backup/restic.h"
+#include "services/backup/site_database.h"
+#include "services/database/feature.h"
+#include "services/database/name.h"
+#include "src/base/log.h"
+#include "src/base/tree.h"
+#include "src/cli/answer.h"
+#include "src/site/served.h"
+#include "services/backup/jobs.h"
+
+#define NEW_SITE_S 600
+
+/* The other sites need the disk meanwhile. */
+static void require_room(uint64_t bytes)
+{
+	struct statvfs disk;
+
+	if (statvfs(DATA, &disk) < 0)
+		fatal("measure " DATA);
+	const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+	if (bytes > free_bytes / 4 * 3)
+		fatalx("the copy has %lu MiB, and the disk has %lu MiB free; --force tries it "
+		       "anyway",
+		       bytes >> 20, free_bytes >> 20);
+}
+
+/* For restic's patterns. */
+static const char *escaped(const char *name)
+{
+	const char *pattern = "";
+
+	for (; *name; name++)
+		pattern = task_text("%s%s%c", pattern, strchr("*?[\\", *name) ? "\\" : "", *name);
+	return pattern;
+}
+
+/* A directory of the snapshot, or `only` one entry of it, into NEXT/files. */
+static void fetch_files(const struct cluster *cluster, const char *id, const char *directory,
+			const char *only, const char *next)
+{
+	struct restic restic = {.word = {"restore", "--sparse", "--exclude-xattr=*",
+					 task_text("%s:%s", id, directory),
+					 task_text("--target=%s/files", next),
+					 only ? task_text("--include=/%s", escaped(only)) : NULL},
+				.confinement = {.write = next, .parks = true}};
+
+	restic_run(cluster, &restic);
+	if (only && !task_exists(task_text("%s/files/%s", next, only)))
+		fatalx("found no %s/%s in that backup", directory, only);
+}
+
+static void fetch(const struct cluster *cluster, const struct request *request, bool database,
+		  const char *next)
+{
+	const struct snapshot snapshot = restic_find(cluster, request->source, request->as_of);
+	char *directory = task_text(DATA "/%s/%s", request->source, request->path),
+	     *last = strrchr(directory, '/');
+
+	*last++ = '\0';
+	if (database && !snapshot.database)
+		fatalx("that backup has no database: choose another with --as-of, or only the "
+		       "files with --path=/");
+	if (request->files && !*last && !request->force)
+		require_room(snapshot.bytes);
+	if (request->files)
+		fetch_files(cluster, snapshot.id, directory, *last ? last : NULL, next);
+	if (database)
+		restic_run(cluster,
+			   &(struct restic){
+				   {"dump", snapshot.id, task_text(DUMP_PATH, request->source)},
+				   .output = open("next/" STATE_DUMP,
+						  O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)});
+}
+
+static void copy(const struct request *request, bool database, const char *next)
+{
+	struct tree_count count = {0};
+
+	if (changeover_is_unfinished(request->source))
+		fatalx("%s is being restored", request->source);
+	log_info("copying %s", request->source);
+	tree_measure(task_open(task_text(DATA "/%s", request->source)), &count);
+	if (!request->force)
+		require_room(count.bytes);
+	clone_copy_files(request->source, task_text("%s/files", next));
+	if (database && !site_database_save(request->source, "next/" STATE_DUMP))
+		exit(1);
+}
+
+/* Other services make its directory and its database. */
+static void await_new_site(const char *site, bool database)
+{
+	const char *sessions = task_text(DATA "/%s/" SESSIONS, site);
+	char name[DATABASE_NAME_BYTES];
+
+	for (int waited = 0; !task_exists(sessions) || (database && !name_published(site, name));
+	     waited++, sleep(1))
+		if (waited == NEW_SITE_S)
+			fatalx("%s has no directory or no database yet: see `supervisor why`",
+			       site);
+}
+
+static void prepare(const struct cluster *cluster, const struct cluster_share *site,
+		    const struct request *request)
+{
+	const char *next = task_text(RESTORE_FOLDER "/%s/next", site->name);
+	const bool database = request->database && database_site(site)->enabled;
+
+	if (!database && !request->files)
+		fatalx("%s: found no database, expected a site with `database = yes`", site->name);
+	if (site->suspended == SITE_EMPTY)
+		await_new_site(site->name, database);
+	task_make("next", 0700, PARKED_USER);
+	if (request->files)
+		task_make("next/files", 0700, PARKED_USER);
+	if (request->as_of)
+		fetch(cluster, request, database, next);
+	else
+		copy(request, database, next);
+	task_make("next", 0700, 0);
+	task_write("next/path", request->path, 0600);
+	if (request->action == ACTION_CLONE && database)
+		clone_replace_credentials(request->source, site->name, "next/files");
+}
+
+void request_restore(struct worker_context *context, const struct request *request)
+{
+	const bool clone = request->action == ACTION_CLONE, undo = request->action == ACTION_UNDO;
+
+	task_site(context->cluster, request->site);
+	task_lock(request->site, true);
+	changeover_enter(request->site, request->force && request->database && !undo);
+	worker_reload(context);
+	const struct cluster_share *site = task_site(context->cluster, request->site);
+	if (clone && site->suspended != SITE_EMPTY)
+		fatalx("the site %s exists already", site->name);
+	if (undo && !task_exists("before"))
+		fatalx("found no restore of %s in the last %d days", site->name, BEFORE_DAYS);
+	if (!undo)
+		prepare(context->cluster, site, request);
+	worker_reload(context); /* that may have taken hours */
+	site = task_site(context->cluster, request->site);
+	changeover_install(site, request);
+	answer_line(clone ? task_text("%s is a copy of %s", site->host, request->source)
+			  : task_text("%s is restored; `restore %s --back` undoes this", site->host,
+				      site->host));
+}
+
+/* Services keep these directories open, so only the files in them are replaced. */
+static int install_key(void *owner, int fd, const char *name, int depth)
+{
+	const int to = *(int *)owner;
+	struct stat st;
+
+	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -1;
+	if (!S_ISDIR(st.st_mode))
+		return fchownat(fd, name, st.st_uid % PARKED_USER, st.st_gid, AT_SYMLINK_NOFOLLOW) <
+				       0
+			       ? -1
+			       : renameat(fd, name, to, name);
+	if (mkdirat(to, name, 0700) < 0 && errno != EEXIST)
+		return -1;
+	int below = tree_open(to, name);
+	if (below < 0 || fchown(below, st.st_uid % PARKED_USER, st.st_gid) < 0 ||
+	    fchmod(below, st.st_mode & 0777) < 0)
+		return -1;
+	return tree_close(below, tree_walk_below(fd, name, depth, &below, install_key));
+}
+
+void request_keys(struct worker_context *context, const struct request *request)
+{
+	const struct snapshot snapshot = restic_find(context->cluster, "", request->as_of);
+	int data = task_open(DATA);
+
+	task_lock(JOB_CLUSTER, true);
+	changeover_enter(JOB_CLUSTER, false);
+	task_make("next", 0700, PARKED_USER);
+	fetch_files(context->cluster, snapshot.id, DATA, NULL,
+		    RESTORE_FOLDER "/" JOB_CLUSTER "/next");
+	task_sync();
+	const int files = task_open("next/files");
+	if (install_key(&data, files, CERTIFICATES, 0) < 0 ||
+	    install_key(&data, files, SSH_KEYS, 0) < 0)
+		fatal("install the keys");
+	task_remove("next");
+	task_sync();
+	answer_line("the keys are restored; reboot each web and php node in turn, which may have "
+		    "cached others");
+}
