@@ -3,6 +3,7 @@
 import ipaddress
 import itertools
 import re
+from collections.abc import Collection
 
 from clusters import ClientError
 from machine import Machine
@@ -20,6 +21,21 @@ def pair(line: str) -> tuple[str, str]:
 
 def values(text: str, key: str) -> list[str]:
     return [value for name, value in map(pair, text.splitlines()) if name == key]
+
+
+def joined(text: str) -> str:
+    """With each key on one line."""
+    return re.sub(r"\\[ \t]*\n", " ", re.sub(r"(?m)^[ \t]*#.*\\[ \t]*\n", "", text))
+
+
+def without(text: str, keys: Collection[str]) -> str:
+    return "".join(line + "\n" for line in text.splitlines() if pair(line)[0] not in keys)
+
+
+def site_of(section: str) -> str:
+    """Empty for another kind of section."""
+    found = re.match(r"(?i)\s*\[\s*(?:site|share)\s+([^\]\s]+)", section)
+    return found[1] if found else ""
 
 
 def sections(text: str) -> list[str]:

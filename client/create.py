@@ -11,6 +11,7 @@ import cluster_file
 import clusters
 import images
 import machines_file
+import rebuild
 import waiting
 from clusters import ClientError
 from command import Command
@@ -29,10 +30,14 @@ def own_key() -> str:
     return " ".join(keys[0].split()[:2])
 
 
-def read_order(path: str) -> machines_file.Order:
-    order = machines_file.parse(path, pathlib.Path(path).read_text("utf-8-sig", "replace"))
+def read_order(path: str, restores: bool = False) -> machines_file.Order:
+    order = machines_file.parse(path, pathlib.Path(path).read_text("utf-8-sig", "replace"), not restores)
     if not any(key.lower().startswith("admin") for key in cluster_file.values(order.top, "operator-key")):
         order.top += f"operator-key = admin {own_key()}\n"
+    if restores:  # the backup has the secrets
+        return order
+    if cluster_file.values(order.top, "backup"):
+        raise ClientError(f"{path}: found backup, expected it later: first set its password with `machine secrets`")
     if any(len(relay.split()) > 1 for relay in cluster_file.values(order.top, "mail-relay")):
         raise ClientError(f"{path}: mail-relay: found a user, expected none yet: set its password with `machine secrets` afterwards")
     if cluster_file.values(order.top, "hetzner-floating-ip"):
@@ -55,16 +60,23 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
 def next_steps(order: machines_file.Order) -> str:
     addresses = [order.web_address] if order.web_address else [one.endpoint for one in order.machines if one.role == "web"]
     return (f"{order.name} is running at {' and '.join(f'http://{address}/' for address in addresses)}\n"
-            f"next: supervisor -H {order.name} fill {order.site} DIRECTORY")
+            + ("next: point the sites' DNS records there" if order.sites else f"next: supervisor -H {order.name} fill {order.site} DIRECTORY"))
 
 
 def run(command: Command, path: str) -> str:
-    order = read_order(path)
+    repository = command.value("--restore")
+    order = read_order(path, bool(repository))
     folder = clusters.home() / order.name
     if (folder / "cluster.json").exists() and not (folder / JOURNAL).exists():
         raise ClientError(f"the cluster {order.name} exists already; to forget it, remove {folder}")
     loaded = images.load(command.value("--images"), {machine.role for machine in order.machines})
     database = "mariadb" in loaded["data"].parts
+    if repository and "restic" not in loaded["data"].parts:
+        raise ClientError("--restore needs a data image that was built `--with restic`")
+    backup = rebuild.Rebuild(repository, folder, (folder / JOURNAL).exists()) if repository else None
+    if backup:
+        backup.complete(order)
+        say(f"the backup has these sites: {' '.join(backup.sites)}")
     check(path, order, database)
     installation = Installation(order.name, folder, order.machines, loaded, Hosts(folder, order.vms) if order.vms else None)
     order.machines = installation.machines
@@ -81,11 +93,16 @@ def run(command: Command, path: str) -> str:
 
     installation.write_disks(operator_keys)
     text = re.sub(r"\n{3,}", "\n\n", machines_file.render(order, database))
-    installation.join(text, dict.fromkeys(("data", "php"), f"database-key = {installation.database_key}\n"))
+    if backup:
+        installation.join(rebuild.first_settings(text), backup.secrets(installation.database_key))
+    else:
+        installation.join(text, dict.fromkeys(("data", "php"), f"database-key = {installation.database_key}\n"))
     with contextlib.closing(Transport(clusters.register(folder, clusters.summarize(text, path), installation.host_keys))) as transport:
         try:
             waiting.retry(transport, lambda: waiting.require_redundancy(transport))
         except ClientError as error:
             raise ClientError(f"{error}\nsee `supervisor -H {order.name} why`; any firewall must pass UDP between the nodes") from None
+        if backup:
+            backup.restore(transport, text)
     installation.finish()
     return next_steps(order)

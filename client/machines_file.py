@@ -28,6 +28,7 @@ class Order:
     machines: list[Machine]
     top: str  # the other lines, at their line numbers
     vms: VmPlan | None  # None: the machines are rented
+    sites: str = ""  # sections, instead of one for `site`
 
 
 def host(word: str) -> str:
@@ -73,7 +74,7 @@ def virtual_machines(own: dict[str, list[str]], vms: VmPlan) -> list[Machine]:
     return machines
 
 
-def parse(path: str, text: str) -> Order:
+def parse(path: str, text: str, needs_site: bool = True) -> Order:
     virtual = bool(cluster_file.values(text, "hosts"))
     keys = ("hosts", *vm_plan.DEFAULTS) if virtual else ROLES
     own: dict[str, list[str]] = {key: [] for key in ("cluster", "site", "web-address", "witness", *keys)}
@@ -95,13 +96,13 @@ def parse(path: str, text: str) -> Order:
     settings = {key: "".join(own[key]) or default for key, default in vm_plan.DEFAULTS.items() if virtual}
     vms = VmPlan("".join(own["cluster"]), settings) if virtual else None
     try:
-        for key in ("cluster", "site", *settings):
+        for key in ("cluster", *["site"] * needs_site, *settings):
             if not own[key] and not settings.get(key):
                 raise ClientError(f'found no key "{key}", expected one')
         machines = virtual_machines(own, vms) if vms else rented_machines(own)
     except ClientError as error:
         raise ClientError(f"{path}: {error}") from None
-    return Order(own["cluster"][0], own["site"][0], "".join(own["web-address"]), machines, top, vms)
+    return Order(own["cluster"][0], "".join(own["site"]), "".join(own["web-address"]), machines, top, vms)
 
 
 def free_network(order: Order) -> ipaddress.IPv4Network:
@@ -123,4 +124,4 @@ def render(order: Order, database: bool) -> str:
         address = f"{order.web_address}/32" if name == "web" and order.web_address else f"{network[number]}/{network.prefixlen}"
         if name != "db" or database:
             text += f"[address {name}]\naddress = {address}\nrole = {role}\nprefer = {prefer}\n\n"
-    return text + f"[site {order.site}]\naddress = nfs-a\nuser = 1001\n" + "database = yes\n" * database
+    return text + (order.sites or f"[site {order.site}]\naddress = nfs-a\nuser = 1001\n" + "database = yes\n" * database)

@@ -10,6 +10,7 @@ import sys
 import all_nodes
 import clusters
 import create
+import dashboard
 import members
 import one_node
 import routing
@@ -35,7 +36,7 @@ def manage_clusters(command: Command) -> int:
             cluster = clusters.connect(cluster_file, host_keys)
             return answer(command, f"pinned the host keys of {len(cluster.vms)} nodes; next: supervisor -H {cluster.name} status")
         case ["create", machines_file]:
-            command.allow("--images", "--yes")
+            command.allow("--images", "--restore", "--yes")
             return answer(command, create.run(command, machines_file))
         case ["upgrade"]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
@@ -57,6 +58,9 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "status" and (bare or command.has("--cluster")):
         refuse_extras(command, 0, "--cluster")
         return status.run(transport, command.cluster or transport.cluster.name, command.has("--json"))
+    if command.verb == "dashboard" and not command.node:
+        refuse_extras(command, 0)
+        return dashboard.run(transport)
     if command.verb == "node":
         return answer(command, members.run(transport, command))
     if command.verb == "vm":

@@ -10,14 +10,14 @@ from typing import IO
 
 from clusters import ClientError
 from machine import Machine
-from transport import ALWAYS, DEFAULTS, SSH_FAILED, Unreachable, quoted
+from transport import ALWAYS, DEFAULTS, SSH_FAILED, Unreachable, own_settings
 
 PRELUDE = "set -e; export PATH=$PATH:/usr/sbin:/sbin LC_ALL=C; fail() { echo \"$*\" >&2; exit 1; }\n"
 
 
 def ssh(folder: pathlib.Path, words: list[str], stdin: IO[bytes] | None = None) -> "subprocess.CompletedProcess[str]":
     with tempfile.NamedTemporaryFile("w") as config:
-        print(f"Include {quoted(folder / 'ssh_config')}\n{DEFAULTS}", file=config, flush=True)
+        print(f"{own_settings(folder)}\n{DEFAULTS}", file=config, flush=True)
         return subprocess.run(["ssh", "-F", config.name, "-l", "root", "-S", "none", *(f"-o{option}" for option in ALWAYS), *words],
                               stdin=stdin or subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False)
 

@@ -18,16 +18,18 @@ NOTICE_S = 5
 ON_DATA_NODE = {
     "apply": "settings-store", "site": "settings-store", "fill": "share-files", "certificate": "certificates", "quota": "quota-watch",
     "database": "database-tend", "database access": "database-place", "lease move": None, "config": None, "site list": None,
+    "backup": "backup", "restore": "backup", "site clone": "backup", "site purge": "backup", "events": None, "notify": None,
 }
-COMMANDS_OTHERS = ("apply", "site add", "site remove", "lease move")  # only the nodes in `operators` may
-ON_ANY_NODE = ("members", "lease", "timers", "help", "config", "site list")
+COMMANDS_OTHERS = ("apply", "site add", "site remove", "site rename", "lease move")  # only the nodes in `operators` may
+ON_ANY_NODE = ("members", "lease", "timers", "help", "config", "site list", "diagram")
 
 
 def is_ready(transport: Transport, node: Node, service: str) -> bool:
-    states = [row["state"] for row in transport.query(node, "status")["services"] if row["name"].partition("@")[0] == service]
-    if not states:
+    rows = [row for row in transport.query(node, "status")["services"] if row["name"].partition("@")[0] == service]
+    if not rows:
         raise ClientError(f"{node.name} has no service {service}")
-    return "ready" in states
+    # `backup` runs on both data nodes, and one of them stands by.
+    return any(row["state"] == "ready" and (service != "backup" or row["why"].startswith("active")) for row in rows)
 
 
 def first_ready(transport: Transport, nodes: list[Node], service: str | None) -> Node:

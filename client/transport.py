@@ -55,8 +55,14 @@ def quoted(path: pathlib.Path) -> str:
     return '"' + re.sub(r'(["\\])', r"\\\1", str(path)) + '"'
 
 
+def own_settings(folder: pathlib.Path) -> str:
+    """Copied, because only OpenSSH 9.9 and later expand a % in the path of an Include."""
+    path = folder / "ssh_config"
+    return path.read_text("utf-8", "replace") if path.exists() else ""
+
+
 def ssh_config(cluster: Cluster) -> str:
-    lines = [f"Include {quoted(cluster.folder / 'ssh_config')}"]
+    lines = [own_settings(cluster.folder)]
     for node in cluster.nodes:
         lines += [f"Host {node.name}.{cluster.name}", f"HostName {node.address}", f"Port {cluster.port}" if node in cluster.vms else "User root"]
     return "\n".join([*lines, DEFAULTS])
