@@ -288,6 +288,7 @@ stage_processes() {
 }
 
 stage_timed() {
+	need_packages browser
 	run_pytest timed system 3 timed
 }
 

@@ -258,7 +258,7 @@ def test_apply_reads_a_local_file_and_asks_at_the_local_terminal(cluster, typed,
     done = subprocess.run(cluster.command("apply", path, "--force"), stdin=terminal, capture_output=True, text=True, timeout=DEADLINE_S)
     os.close(keyboard)
     os.close(terminal)
-    assert (done.returncode, "Apply it? [y/N]" in done.stderr, "5M" in cluster.config()) == (code, bool(typed), code == 0), done.stderr
+    assert (done.returncode, "Apply it? [y/N]" in done.stderr, "= 5M\n" in cluster.config()) == (code, bool(typed), code == 0), done.stderr
 
 
 def test_an_outdated_file_and_half_a_file_are_refused(cluster):

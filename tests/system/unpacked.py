@@ -31,7 +31,8 @@ IMAGE = pathlib.Path(TOP, "image")
 CLONE_NEWNS = 0x20000
 
 # The role files of each image, by the name that bake.py gives its set of packages.
-IMAGES = {"web": ("common", "web"), "php": ("common", "php"), "data+mariadb": ("common", "data", "data+mariadb")}
+IMAGES = {"web": ("common", "web"), "php": ("common", "php"),
+          "data+mariadb+restic": ("common", "data", "data+mariadb", "data+restic")}
 TAKEN = ("/usr/", "/etc/php/", "/etc/mime.types")
 LOGIN_SHELLS = ("/usr/lib/ssh-door", "/usr/lib/operator-login")
 LINKS_TO_INIT = ("/usr/sbin/supervisor", *LOGIN_SHELLS)

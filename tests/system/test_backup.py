@@ -1,0 +1,329 @@
+"""Backups and restores with the real restic, MariaDB, PHP and lighttpd. The tests are one story, in order."""
+
+import contextlib
+import os
+import re
+import subprocess
+import threading
+import time
+
+import pytest
+
+from process_cluster import OUTSIDE, ProcessCluster, peers, pytestmark  # noqa: F401
+from supervised import wait_for
+
+A, B = "a.example", "b.example"
+SITES = (f"[site {A}]\naddress = nfs\nuser = 1001\ndatabase = yes\ncron = 0 0 1 1 * php index.php\nnames = shop.example\n"
+         f"[site {B}]\naddress = nfs\nuser = 1002\ndatabase = yes\n")
+
+
+class Hosting(ProcessCluster):
+    def active(self):
+        def find():
+            return next((name for name in ("data1", "data2")
+                         if self.nodes[name].alive and self.nodes[name].supervised.status("backup")["why"].startswith("active")), None)
+        return wait_for("an active node", find)
+
+    def run(self, *words, code=0):
+        done = self.do(self.active(), *words, code=code)
+        return done.stdout + done.stderr
+
+    def client(self, *words):
+        return self.inside(self.active(), "mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-Nn", *words)
+
+    def sql(self, statements):
+        return subprocess.check_output(self.client("-e", statements), text=True).split()
+
+    def state(self, site=A):
+        found = {}
+        for path in (self.data / site).rglob("*"):
+            name, st = str(path.relative_to(self.data / site)), path.lstat()
+            if name.split("/")[0] not in (".sessions", ".database", ".logs"):
+                content = os.readlink(path) if path.is_symlink() else (path.read_bytes(), st.st_mtime) if path.is_file() else None
+                found[name] = oct(st.st_mode), st.st_uid, st.st_gid, content
+        return found, self.sql(f"USE {site.replace('.', '_')}; SHOW TABLES; SELECT * FROM posts")
+
+    def serves(self, text, site=A):
+        wait_for(f"{site} shows {text}", lambda: self.get(site) == (200, text))
+
+    def vandalise(self):
+        self.put(A, {"index.php": "<?php echo 'hacked';", "up/shell.php": "evil", ".user.ini": "evil=1"})
+        (self.data / A / "private").chmod(0o666)
+        self.sql("USE a_example; UPDATE posts SET title = 'spam'; CREATE TABLE IF NOT EXISTS evil (n INT)")
+        self.serves("hacked")
+
+    def jobs(self):
+        return {row["site"]: row for row in self.ask(self.active(), "backup", "list")}
+
+    def age_record(self, job, hours, failures=0):
+        then = int(time.time()) - hours * 3600
+        for path in self.data.glob(f".backup/*/{job}"):
+            path.write_text(f"{then} {then} 1 {int(time.time())} {then} {failures} ")
+
+    def restic(self, *words):
+        return subprocess.check_output(["restic", "--no-cache", "-r", self.directory / "rest/hosting", *words], text=True, errors="replace",
+                                       env={**os.environ, **peers.RESTIC_ENVIRONMENT})
+
+    @contextlib.contextmanager
+    def open_transaction(self):
+        """A dump can pass, but DROP TABLE waits."""
+        with subprocess.Popen(self.client("a_example"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as client:
+            client.stdin.write("BEGIN; SELECT * FROM posts;\n")
+            assert client.stdout.readline()
+            yield
+
+
+@pytest.fixture(scope="module")
+def h(image_programs):
+    options = f"database = db\nbackup = rest:http://{OUTSIDE}:8000/hosting\nbackup-hour = {(time.gmtime().tm_hour + 12) % 24}\n"
+    with Hosting(options, SITES) as cluster, peers.running(peers.rest_server(cluster.directory / "rest", f"{OUTSIDE}:8000")):
+        for name in ("client", "server"):
+            subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", cluster.directory / name], check=True)
+        cluster.data_secrets += f"backup-ssh-key = {''.join((cluster.directory / 'client').read_text().splitlines()[1:-1])}\n"
+        cluster.start()
+        cluster.wait_ready()
+        yield cluster
+
+
+@pytest.fixture(autouse=True)
+def log_for_a_failure(h):
+    yield
+    print(h.run("log", "backup", "--lines=12"), h.run("backup", "list"))
+
+
+def test_the_first_backup_creates_the_repository_and_needs_no_command(h):
+    wait_for("all jobs", lambda: all(row["last_good"] for row in h.jobs().values()) or time.sleep(2), 120)
+    secrets = h.restic("dump", "latest", "--tag=cluster", "/tmp/settings/secrets")
+    assert "database-key" in secrets and "secret-key" not in secrets
+    assert f"/data/.certificates/{A}.pem" in h.restic("ls", "latest", "--tag=cluster")
+    standby, = {"data1", "data2"} - {h.active()}
+    assert "served the address db" in h.do(standby, "backup", "now", code=1).stderr
+
+
+def test_a_restore_gives_exactly_the_old_state_and_can_be_undone(h):
+    access = h.ask(h.active(), "database", "access", A)
+    h.put(B, {"index.php": "<?php echo 'neighbour';", "d/secret": "of the neighbour"})
+    h.put(A, {"index.php": "<?php echo 'good';", "private": "p", "up/[a]*.jpg": "picture", "up/ab.jpg": "other", "caf\udce9": "Latin-1",
+              "config.php": f"'{access['name']}' '{access['password']}' '/srv/{A}/up' 'a_example_posts'"})
+    (h.data / A / "private").chmod(0o600)
+    (h.data / A / "up").chmod(0o2750)
+    os.chown(h.data / A / "up", 1001, 33)
+    (h.data / A / "link").symlink_to(f"../{B}")
+    os.mkfifo(h.data / A / "fifo")
+    h.do(h.active(), "database", "load", A, input="CREATE TABLE posts (title TEXT); INSERT INTO posts VALUES ('hello'); CREATE TABLE a (n INT);"
+         "CREATE EVENT yearly ON SCHEDULE EVERY 1 YEAR DO SELECT 1;")
+    h.good = h.state()
+    assert f"{A}: saved" in h.run("backup", "now")
+    h.time = h.ask(h.active(), "backup", "list", A)[-1]["time"]
+    h.vandalise()
+    h.run("backup", "now", A)
+    hacked, workers = h.state(), [h.nodes["php1"].supervised.status(f"php-cgi@{site}")["pid"] for site in (A, B)]
+    config = h.run("config")
+
+    assert "nothing was restored" in h.run("restore", A, code=1)
+    h.run("restore", A, "--as-of", h.time, "--yes")
+    assert h.state() == h.good and h.run("config") == config
+    h.serves("good")
+    assert [h.nodes["php1"].supervised.status(f"php-cgi@{site}")["pid"] == pid for site, pid in zip((A, B), workers)] == [False, True]
+    assert all(path.lstat().st_uid != 1001 for path in (h.data / ".restore").rglob("*")), "the old state counts against the quota"
+    h.run("restore", A, "--back", "--yes")
+    assert h.state() == hacked
+
+
+def test_one_path_or_the_database_is_restored_alone(h):
+    h.put(A, {"up/ab.jpg": "newer"})
+    files, tables = h.state()
+    (h.data / A / "up/[a]*.jpg").unlink()
+    h.run("restore", A, "--as-of", h.time, "--path", "/up/[a]*.jpg", "--yes")
+    assert h.state() == (files, tables)
+    h.run("restore", A, "--as-of", h.time, "--database", "--yes")
+    assert h.state() == (files, h.good[1])
+
+
+def test_a_wrong_restore_changes_nothing(h):
+    (h.data / A / "up").rename(h.data / A / "moved")
+    (h.data / A / "up").symlink_to(f"../{B}")
+    before = h.state()
+    for words, code, message in ((["--as-of=2001-01-01"], 1, "no such backup"), (["--as-of=2026-02-30"], 2, "expected a time"),
+                                 (["--path=../b.example"], 2, "expected a path"), (["--path=missing"], 1, "in that backup"),
+                                 (["--path=up/ab.jpg"], 1, 'no directory "up"'), (["--path=x", "--database"], 2, "usage")):
+        assert message in h.run("restore", A, "--yes", *words, code=code)
+    assert h.state() == before and not (h.data / B / "ab.jpg").exists()
+    (h.data / A / "moved").replace(h.data / A / "up2")
+    (h.data / A / "up").unlink()
+
+
+@pytest.mark.parametrize("lost", ["client", "node"])
+def test_a_restore_that_is_interrupted_with_half_a_database_changes_nothing(h, lost):
+    h.vandalise()
+    before, node = h.state(), h.active()
+    with h.open_transaction(), subprocess.Popen(h.inside(node, "/init", "restore", A, "--as-of", h.time, "--yes"), start_new_session=True) as command:
+        wait_for("the load", lambda: h.sql("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%metadata lock' AND INFO LIKE 'DROP%'"))
+        h.sql("DROP TABLE IF EXISTS a_example.evil")  # if the load has not come to it yet
+        assert h.get(A)[0] == 503 and h.get(B) == (200, "neighbour")
+        h.kill(node) if lost == "node" else os.killpg(command.pid, 9)
+    h.serves("hacked")
+    assert h.state() == before
+    if lost == "node":
+        h.start(node)
+        h.wait_ready()
+
+
+def test_a_restore_that_fails_with_half_the_files_changes_nothing(h):
+    before, folder = h.state(), h.data / ".restore" / A
+    for stuck in (h.data / A / "private", folder / "next/files/private"):
+        with h.open_transaction():
+            command = subprocess.Popen(h.inside(h.active(), "/init", "restore", A, "--as-of", h.time, "--yes"), stderr=subprocess.PIPE, text=True)
+            wait_for("the changeover", (folder / "old/database.sql.gz").exists)
+            # A mount point cannot be renamed.
+            service = h.nodes[h.active()].supervised
+            enter = ["nsenter", "-m", "-p", "-t", str(service.outside(service.status("backup")["pid"]))]
+            path = f"/data/{stuck.relative_to(h.data)}"
+            subprocess.run([*enter, "mount", "--bind", path, path], check=True)
+        assert "move the files" in command.communicate()[1]
+        subprocess.run([*enter, "umount", path], check=True)
+        h.serves("hacked")
+        assert h.state() == before
+        wait_for("the end of the recovery", lambda: not (folder / "old").exists())
+
+
+def test_a_link_swapped_in_during_a_backup_leads_to_no_other_site(h):
+    """restic reads the large file after it has listed the directory, and then opens d/secret by its path."""
+    h.put(A, {"d/secret": "own", "d/large": ""})
+    os.truncate(h.data / A / "d/large", 1 << 30)
+    for name in "mnop":
+        os.link(h.data / A / "d/large", h.data / A / "d" / name)
+    node = h.nodes[h.active()].supervised
+
+    def is_read():
+        return "/d/large" in subprocess.run(["ls", "-l", *(f"/proc/{pid}/fd" for pid in node.processes())], capture_output=True, text=True).stdout
+
+    def swap():
+        wait_for("restic", is_read)
+        (h.data / A / "d").rename(h.data / A / "e")
+        (h.data / A / "d").symlink_to(f"../{B}/d")
+        os.truncate(h.data / A / "e/large", 0)
+
+    (thread := threading.Thread(target=swap)).start()
+    said = h.run("backup", "now", code=1)
+    thread.join()
+    assert "d/secret: permission denied" in said and f"{B}: saved" in said
+    assert "d/secret" not in h.restic("ls", "latest", f"--tag=site:{A}")
+
+
+def test_a_broken_view_is_named_and_stops_no_backup(h):
+    h.sql("USE b_example; CREATE TABLE gone (n INT); CREATE VIEW broken AS SELECT n FROM gone; DROP TABLE gone")
+    assert "b_example.broken is broken" in h.run("backup", "now")
+
+
+def test_a_clone_has_its_own_user_and_database_and_sends_nothing(h):
+    h.run("site", "clone", A, "old.example", "--as-of", h.time, "--yes")
+    h.run("site", "clone", A, "live.example", "--yes")
+    for site, page, title in (("old.example", "good", "hello"), ("live.example", "hacked", "spam")):
+        h.serves(page, site)
+        assert h.response.headers["X-Robots-Tag"] == "noindex, nofollow"
+        (files, tables), access = h.state(site), h.ask(h.active(), "database", "access", site)
+        assert files["index.php"][1] == files["index.php"][2] == (h.data / site).stat().st_uid > 1002 and tables[-1] == title
+        assert (h.data / site / "config.php").read_text() == f"'{access['name']}' '{access['password']}' '/srv/{site}/up' 'a_example_posts'"
+        events = f"SELECT STATUS, DEFINER FROM information_schema.EVENTS WHERE EVENT_SCHEMA = '{access['name']}'"
+        assert h.sql(events) == ["DISABLED", f"{access['name']}@%"]
+    assert (h.run("config").count("cron ="), h.run("config").count("mail = none")) == (1, 2)
+    assert "exists already" in h.run("site", "clone", A, B, "--yes", code=1)
+
+
+def test_a_renamed_site_keeps_its_files_its_database_and_its_backups(h):
+    access, snapshots = h.run("database", "access", B), h.run("backup", "list", B)
+    h.run("site", "rename", B, "New.Example", "--yes")
+    for name in ("new.example", B, f"www.{B}"):
+        h.serves("neighbour", name)
+    assert (h.run("database", "access", "new.example"), h.run("backup", "list", "new.example")) == (access, snapshots)
+    h.run("restore", "new.example", "--path=index.php", "--yes")
+    for taken in ("new.example", B):
+        h.run("site", "add", taken, "--yes", code=1)
+        h.run("site", "rename", A, taken, "--yes", code=1)
+        assert "still a site" in h.run("site", "purge", taken, "--yes", code=1)
+    h.run("site", "rename", "new.example", B, "--yes")
+    assert "short-name" not in h.run("config")
+
+
+def test_only_a_removed_site_is_purged(h):
+    for site in ("old.example", "live.example"):
+        h.run("site", "remove", site, "--yes")
+    assert "nothing was deleted" in h.run("site", "purge", "old.example", code=1)
+    for name in (".database", "..", "a.example/up"):
+        h.run("site", "purge", name, "--yes", code=2)
+    h.run("site", "purge", "old.example", "--yes")
+    assert not list(h.data.rglob("old?example*")) and h.sql("SELECT User FROM mysql.user WHERE User LIKE 'old%'") == []
+    assert h.state("live.example")[1][-1] == "spam"
+    assert "purge" in h.run("site", "clone", A, "live.example", "--yes", code=1)
+
+
+def test_keys_are_restored(h):
+    key = next((h.data / ".ssh").iterdir())
+    before = key.read_bytes(), key.stat().st_uid, key.stat().st_mode
+    key.unlink()
+    h.run("restore", "--keys", "--yes")
+    assert (key.read_bytes(), key.stat().st_uid, key.stat().st_mode) == before
+
+
+def test_old_backups_are_pruned_by_the_rule(h):
+    for day in ("01", "02", "03"):
+        h.restic("backup", "--host=testing", f"--tag=site:{B},database", f"--time=2020-01-{day} 12:00:00", h.directory / "passwd")
+    recent = [row["time"] for row in h.ask(h.active(), "backup", "list", B)][3:]
+    h.change("^", f"backup-keep = {len({time[:4] for time in recent}) + 1} yearly\n")
+    h.age_record("_check", 24)
+    wait_for("the prune", lambda: [row["time"] for row in h.ask(h.active(), "backup", "list", B)] == ["2020-01-03T12:00:00Z", *recent], 120)
+
+
+def test_an_append_only_repository_works_and_keeps_its_history(h):
+    with peers.running(peers.rest_server(h.directory / "rest", f"{OUTSIDE}:8001", "--append-only")):
+        wait_for("the end of the prune", lambda: not h.jobs()["(check)"]["failures"])
+        h.change("(?s)backup-keep = . yearly(.*):8000", r"backup-keep = 1 daily\1:8001")
+        wait_for("the advice", lambda: "needs `backup-keep = all`" in h.jobs()["(check)"]["note"], 120)
+        h.change("1 daily", "all")
+        h.age_record("_check", 24)
+        wait_for("a good check", lambda: h.jobs()["(check)"]["last_good"] >= h.time, 120)
+        h.run("restore", A, "--as-of", h.time, "--suspended", "--yes")
+        assert h.state() == h.good and "2020-01-03" in h.run("backup", "list", B)
+        assert h.get(A)[0] == 503
+        h.change("suspended = yes", "")
+        h.serves("good")
+
+
+def test_sftp_needs_the_servers_key_and_failing_backups_raise_an_alarm(h):
+    options = {"ListenAddress": OUTSIDE, "HostKey": h.directory / "server", "AuthorizedKeysFile": h.directory / "client.pub", "StrictModes": "no",
+               "Subsystem": "sftp internal-sftp", "PidFile": "none", "PerSourcePenalties": "no", "LogLevel": "error"}
+    with open("/etc/passwd", "a") as passwd:  # the overlay of unpacked.py
+        passwd.write("vault:*:4711:4711::/:/bin/sh\n")
+    os.chown(h.directory / "server", 4711, 4711)
+    sshd = ["setpriv", "--reuid=4711", "/usr/sbin/sshd", "-Dep2222", "-f/dev/null", *(f"-o{key}={value}" for key, value in options.items())]
+    wrong, right = ((h.directory / f"{name}.pub").read_text() for name in ("client", "server"))
+    with peers.running(sshd):
+        h.change("backup = .*", f"backup = sftp://vault@{OUTSIDE}:2222/{h.directory}/vault\nbackup-host-key = {wrong}")
+        assert re.search("HOST IDENTIFICATION", h.run("backup", "now", code=1))
+        h.age_record(B, 37)
+        h.jobs()
+        wait_for("the alarm", lambda: f"{B} has had no good backup for 36 hours" in h.run("why"))
+        assert f"{A} has had" not in h.run("why")
+        h.change("backup-host-key = .*", f"backup-host-key = {OUTSIDE} {right}")
+        h.run("backup", "now")
+        wait_for("its end", lambda: "alarm backup" not in h.run("why"))
+        h.vandalise()
+        h.run("restore", A, "--yes")
+        assert h.state() == h.good
+
+
+def test_a_wrong_address_is_reported_without_the_long_retries_of_restic(h):
+    h.change("backup = .*", f"backup = rest:http://{OUTSIDE}:8002/hosting")
+    assert "connection refused" in h.run("backup", "list", A, code=1)
+
+
+@pytest.mark.skipif("RCLONE" not in os.environ, reason="Debian has no small S3 server: RCLONE=PROGRAM names an rclone of 1.65 or later")
+def test_s3(h):
+    (h.directory / "s3").mkdir()
+    with peers.running([os.environ["RCLONE"], "serve", "s3", f"--addr={OUTSIDE}:9000", "--auth-key=hosting,password", h.directory / "s3"]):
+        h.change("backup = .*", f"backup = s3:http://{OUTSIDE}:9000/bucket")
+        h.run("backup", "now")
+        h.vandalise()
+        h.run("restore", A, "--yes")
+        assert h.state() == h.good

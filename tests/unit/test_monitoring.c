@@ -1,0 +1,212 @@
+/* What takes minutes or days on a cluster: the times of messages, backups and the alarm `errors`. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "services/backup/record.h"
+#include "services/monitor/history.h"
+#include "services/notify/ledger.h"
+#include "services/php-cgi/traffic.h"
+#include "src/syntax/moment.h"
+
+#define HOUR	 ((time_t)3600)
+#define MIDNIGHT ((time_t)1798070400) /* 2026-12-24 */
+
+static struct control_member member[2];
+static struct report report[2];
+static struct ledger ledger;
+
+static void set_data2(enum member_state state, bool ready, const char *of_data1)
+{
+	member[1].view.said = (struct member_said){.state = (uint8_t)state, .ready = ready};
+	report[0].text = of_data1;
+}
+
+static int setup(void **state)
+{
+	(void)state;
+	member[0].view =
+		(struct member_view){"data1", "data", .said = {.state = MEMBER_ALIVE, .ready = 1}};
+	member[1].view = (struct member_view){"data2", "data", .said = member[0].view.said};
+	report[0] = report[1] = (struct report){.text = "", .current = true};
+	memset(&ledger, 0, sizeof(ledger));
+	return 0;
+}
+
+/* What one recipient hears in that time. */
+static const char *heard(int seconds)
+{
+	static struct cluster_share site[] = {{.name = "a.example"}, {.name = "shop.a.example"}};
+	static const struct cluster cluster = {.share = site, .share_count = 2};
+	static char text[512];
+	const struct view view = {.member = member, .members = 2};
+
+	for (*text = '\0'; seconds > 0; seconds--) {
+		ledger_advance(&ledger, ledger.now_ms + 1000);
+		problems_find(&(struct problem_search){&cluster, &view, report, ledger_note,
+						       ledger_is_open, &ledger});
+		for (size_t i = 0; i < ledger.count; i++)
+			if (ledger_news(&ledger, i, 0))
+				text_format(text + strlen(text), sizeof(text) - strlen(text),
+					    "%c%s", " +-"[ledger_news(&ledger, i, 0)],
+					    ledger.entry[i].problem.title);
+		ledger_delivered(&ledger, 0);
+	}
+	return text;
+}
+
+static void a_crash_is_told_even_if_the_node_boots_at_once_and_ends_with_the_resync(void **state)
+{
+	(void)state;
+	set_data2(MEMBER_DEAD, false, "replication partial\n");
+	assert_string_equal(heard(3), "");
+	set_data2(MEMBER_ALIVE, false, "replication partial\n");
+	assert_string_equal(heard(20), "+data2 is out of service");
+	set_data2(MEMBER_ALIVE, true, "replication partial\n");
+	assert_string_equal(heard(3600), "");
+	set_data2(MEMBER_ALIVE, true, "replication whole\n");
+	assert_string_equal(heard(3600), "-data2 is out of service");
+}
+
+static void a_planned_reboot_wakes_nobody_unless_the_node_stays_off(void **state)
+{
+	(void)state;
+	set_data2(MEMBER_LEFT, false, "replication partial\n");
+	assert_string_equal(heard(300), "");
+	set_data2(MEMBER_ALIVE, true, "replication whole\n");
+	assert_string_equal(heard(300), "");
+	set_data2(MEMBER_LEFT, false, "replication partial\n");
+	assert_string_equal(heard(700), "+data2 is out of service");
+}
+
+static void a_site_that_flaps_sends_one_message_and_hides_no_other_site(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 10; i++) {
+		report[0].text = report[1].text = "alarm quota quota: shop.a.example is full\n";
+		assert_string_equal(heard(90), i ? "" : "+alarm quota of shop.a.example");
+		report[0].text = report[1].text = "";
+		assert_string_equal(heard(300), "");
+	}
+	report[0].text = "alarm quota quota: shop.a.example is full; a.example is full\n";
+	assert_string_equal(heard(90), "+alarm quota of a.example");
+}
+
+static void a_flood_of_events_displaces_none_of_another_node_or_kind(void **state)
+{
+	struct arena arena = {0};
+	struct words lines = {0};
+
+	(void)state;
+	history_add_lines(&arena, &lines, NULL,
+			  "2020-01-01T00:00:00.000Z php1 command x\n2020-01-01T00:00:00.000Z php10 "
+			  "alarm x\nshort\n\n");
+	history_add_lines(&arena, &lines, "php1",
+			  "event 2020-01-01T00:00:00.000Z command x\nevent "
+			  "2020-01-01T00:00:00.000Z data1 node forged\nevent <b>\n");
+	for (int i = 0; i < 1000; i++)
+		history_add_lines(
+			&arena, &lines, "php1",
+			arena_printf(&arena, "event 2026-01-01T00:00:00.%03dZ alarm x\n", i));
+	history_settle(&lines);
+	assert_int_equal(lines.count, 2 + HISTORY_KEPT);
+	assert_string_equal(lines.word[2], "2026-01-01T00:00:00.500Z php1 alarm x");
+	arena_free(&arena);
+}
+
+static bool fails_after(struct traffic *traffic, const char *request, time_t now)
+{
+	char line[64];
+
+	assert_int_equal(traffic_take(traffic, line,
+				      (size_t)snprintf(line, sizeof(line), "x\t# %s\n", request),
+				      now),
+			 2);
+	return traffic_only_errors(traffic, now);
+}
+
+static void a_site_gives_only_errors_until_one_page_works(void **state)
+{
+	struct traffic traffic = {0};
+
+	(void)state;
+	for (int second = 0; second <= 300; second++)
+		assert_int_equal(fails_after(&traffic, "500 1 /index.php", MIDNIGHT + second),
+				 second == 300);
+	assert_true(fails_after(&traffic, "200 1 /a.png", MIDNIGHT + 301));
+	assert_true(fails_after(&traffic, "404 1 /scan.php", MIDNIGHT + 301));
+	assert_false(traffic_only_errors(&traffic, MIDNIGHT + HOUR));
+	assert_false(fails_after(&traffic, "200 1 /index.php", MIDNIGHT + 302));
+}
+
+static void a_backup_is_due_once_a_night_and_a_huge_site_goes_last(void **state)
+{
+	const struct record small = {.good = MIDNIGHT + HOUR, .took_s = 5};
+	struct record huge = {.known = MIDNIGHT, .failed = MIDNIGHT, .failures = 1};
+
+	(void)state;
+	assert_false(record_is_due(&small, MIDNIGHT + 25 * HOUR - 1, 1));
+	assert_true(record_is_due(&small, MIDNIGHT + 25 * HOUR, 1));
+	assert_true(record_is_due(&small, MIDNIGHT - 100 * HOUR, 1));
+	assert_true(record_limit_s(&small) < record_limit_s(&huge));
+	huge.failures = 1000;
+	assert_int_equal(record_limit_s(&huge), 6 * HOUR);
+	assert_false(record_is_due(&huge, MIDNIGHT + HOUR, 1));
+	assert_true(record_is_due(&huge, MIDNIGHT + 5 * HOUR, 1));
+	assert_false(record_is_overdue(&huge, MIDNIGHT + 36 * HOUR - 1));
+	assert_true(record_is_overdue(&huge, MIDNIGHT + 36 * HOUR));
+}
+
+static void times_are_read_as_people_and_restic_write_them(void **state)
+{
+	static const char *const good[] = {"2026-12-24",
+					   "2026-12-24 00:00",
+					   "2026-12-24 00:00:00 UTC",
+					   "2026-12-24T01:30:00.123456789+01:30",
+					   "2026-12-23T19:00-05:00",
+					   "2h",
+					   "120m"};
+	static const char *const bad[] = {"",
+					  "2",
+					  "h",
+					  "2026-02-30",
+					  "2026-00-10",
+					  "2026-12-00",
+					  "24.12.2026",
+					  "2026-12-24 24:00",
+					  "2026-12-24 10",
+					  "2026-12-24 10:00 CET"};
+	struct moment moment;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++) {
+		assert_true(moment_parse(good[i], MIDNIGHT + 2 * HOUR, &moment));
+		assert_int_equal(moment.first, MIDNIGHT);
+		assert_int_equal(moment.last == MIDNIGHT + 24 * HOUR - 1, i == 0);
+	}
+	for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
+		assert_false(moment_parse(bad[i], MIDNIGHT, &moment));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(
+			a_crash_is_told_even_if_the_node_boots_at_once_and_ends_with_the_resync,
+			setup),
+		cmocka_unit_test_setup(a_planned_reboot_wakes_nobody_unless_the_node_stays_off,
+				       setup),
+		cmocka_unit_test_setup(a_site_that_flaps_sends_one_message_and_hides_no_other_site,
+				       setup),
+		cmocka_unit_test(a_flood_of_events_displaces_none_of_another_node_or_kind),
+		cmocka_unit_test(a_site_gives_only_errors_until_one_page_works),
+		cmocka_unit_test(a_backup_is_due_once_a_night_and_a_huge_site_goes_last),
+		cmocka_unit_test(times_are_read_as_people_and_restic_write_them),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
