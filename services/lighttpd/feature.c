@@ -8,7 +8,8 @@
 
 static const struct web_settings top_defaults = {.balance = "least-connection"};
 /* 500 is a quarter of lighttpd's connections. */
-static const struct web_site site_defaults = {.root = "", .requests = 500};
+static const struct web_site site_defaults = {
+	.root = "", .requests = 500, .login_limit = "30/300000"};
 
 struct host {
 	const char *name;

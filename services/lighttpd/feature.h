@@ -34,6 +34,8 @@ struct web_site {
 	bool front_controller;		/* requests for missing paths go to an index.php */
 	struct words front_controllers; /* the folders that have one; none: served.lua looks */
 	uint32_t requests;		/* concurrent ones on a web node */
+	struct words rate_limits;	/* "REQUESTS/MILLISECONDS PATTERN" */
+	const char *login_limit;	/* "REQUESTS/MILLISECONDS"; NULL: none */
 	bool dashboard;			/* set by services/dashboard */
 	bool https_only;
 	uint32_t hsts_days; /* 0: not given */

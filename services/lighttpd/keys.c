@@ -68,6 +68,55 @@ static bool is_site_pattern(const struct place *place, const char *text)
 	return value_site_path(place, path);
 }
 
+/* "60/1m" and "60/m" give "60/60000". NULL after a finding. */
+static const char *parse_rate(struct parser *parser, const struct place *place, const char *text)
+{
+	char count[8], time[16] = "1", more = 0;
+	int64_t requests = 0;
+	uint32_t ms = 0;
+
+	if (sscanf(text, "%7[0-9]/%14s%c", count, time + 1, &more) != 2) {
+		place_expected(place, text, "REQUESTS/TIME, such as 60/1m");
+		return NULL;
+	}
+	if (!value_number(place, count, 1, REQUESTS_MAX, &requests) ||
+	    !value_duration(place, time + !strchr("smh", time[1]), &ms))
+		return NULL;
+	if (ms < 1000) {
+		place_expected(place, text, "a time of at least 1s");
+		return NULL;
+	}
+	const char *rate = arena_printf(parser->arena, "%d/%u", (int)requests, ms);
+	if (!rate)
+		place_wrong(place, "out of memory");
+	return rate;
+}
+
+static bool set_rate_limit(struct parser *parser, const struct place *place, const char *value)
+{
+	char rule[LINE_BYTES_MAX + 32];
+	struct words words;
+
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	if (words.count != 2)
+		return place_expected(place, value, "a path and a rate, such as /search 60/1m");
+	const char *rate = parse_rate(parser, place, words.word[1]);
+	if (!rate || !is_site_pattern(place, words.word[0]))
+		return false;
+	snprintf(rule, sizeof(rule), "%s %s", rate, words.word[0]);
+	return cluster_add_word(parser, place, &web_site(parser_site(parser))->rate_limits, rule);
+}
+
+static bool set_login_limit(struct parser *parser, const struct place *place, const char *value)
+{
+	struct web_site *web = web_site(parser_site(parser));
+	const bool none = strcasecmp(value, "none") == 0;
+
+	web->login_limit = none ? NULL : parse_rate(parser, place, value);
+	return none || web->login_limit;
+}
+
 static bool set_root(struct parser *parser, const struct place *place, const char *value)
 {
 	if (strcmp(value, "/") != 0)
@@ -241,6 +290,11 @@ const struct key web_site_keys[] = {
 	 .at = AT(no_php), .each = is_site_pattern},
 	{"requests", "`500`", "limit of concurrent requests on each web node", 0, KIND_NUMBER,
 	 .at = AT(requests), .least = 1, .most = REQUESTS_MAX},
+	{"rate-limit", "none",
+	 "path or pattern, and the requests that one client address may send: `/search 60/1m`",
+	 REPEATS, .set = set_rate_limit},
+	{"login-limit", "`30/5m`", "login attempts of one client address, or `none`",
+	 .set = set_login_limit},
 	{"redirect", "none",
 	 "permanent redirect of a path or a host name, such as `/old/* /new/*`; append `302` for a "
 	 "temporary one",

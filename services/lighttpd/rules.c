@@ -43,6 +43,9 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 		put_rule(out, "suspended", "");
 	if (web_site(site)->dashboard)
 		put_rule(out, "dashboard", "");
+	if (web_site(site)->login_limit)
+		put_rule(out, "login-limit", web_site(site)->login_limit);
+	put_each(out, "rate-limit", &web_site(site)->rate_limits, 1);
 	put_each(out, "closed", &web_site(site)->closed, 1);
 	put_each(out, "no-php", &web_site(site)->no_php, 1);
 	put_each(out, "password", &web_site(site)->passwords, 2);

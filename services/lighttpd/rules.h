@@ -7,6 +7,7 @@
  *   post                     the largest body, in bytes
  *   rewrite                  if the site has any front controller
  *   closed, no-php           once for each pattern
+ *   rate-limit, login-limit  as in struct web_site
  *   password                 once for each path, in the order of the site's `passwords`
  *   front-controller         once for each folder of `front-controllers`
  */
