@@ -33,7 +33,7 @@ static void print_events(FILE *to, const struct cluster *cluster)
 		text_format(cut, sizeof(cut), "%s", text_split(text_split(node)));
 		fprintf(to, "<li><time><span class='wide'>%.5s </span>%.8s</time>",
 			stamp + strlen("2026-"), stamp + strlen("2026-01-31T"));
-		markup_text(to, "<span><b>", node, "</b> ");
+		markup_text(to, "<span><b>", node, ":</b> ");
 		markup_text(to, "<bdi>", cut, "</bdi></span>");
 	}
 	fputs("</ul></section>", to);
