@@ -110,6 +110,7 @@ def test_what_the_first_release_stored_is_all_there():
         cluster.wait_home()
         is_served(cluster)
         was_not_copied_anew(cluster)
+        wait_for("the history of format 6", lambda: " web1 " in cluster.ctl("data1", "events").out)
         cluster.demo("down")
         links_lead_where_they_did(cluster)
 
