@@ -16,6 +16,7 @@ import one_node
 import routing
 import status
 import support
+import top
 import upgrade
 import vm_move
 from clusters import ClientError, UsageError
@@ -61,6 +62,9 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "dashboard" and not command.node:
         refuse_extras(command, 0)
         return dashboard.run(transport)
+    if command.verb == "top":
+        refuse_extras(command, 0)
+        return top.run(transport, command.has("--json"))
     if command.verb == "node":
         return answer(command, members.run(transport, command))
     if command.verb == "vm":

@@ -122,6 +122,8 @@ def send(request: Request, pipe: IO[bytes]) -> None:
 
 
 def run(transport: Transport, node: Node, request: Request) -> int:
+    if request.words[0] == "run":  # the script may hold a dialogue
+        return exit_code(node, transport.start(node, request.words))
     prefix = []
     if node in transport.cluster.vms and (request.data or request.terminal):
         prefix = [f"--input={len(request.data)}", *["--terminal"] * request.terminal]

@@ -71,6 +71,8 @@ def choose(transport: Transport, command: Command) -> Node:
             if isinstance(error, Rejected):
                 raise
             return first_ready(transport, cluster.vms, None)
+    if command.verb == "run":
+        return first_ready(transport, [node for node in cluster.vms if node.role == "php"], "php-cgi")
     if command.verb in ("drain", "undrain") and command.arguments:
         return cluster.node(command.arguments[0])
     if key not in ON_DATA_NODE:

@@ -33,6 +33,7 @@ static const struct metric {
 	{"site_busy_workers", "gauge", "PHP workers that have a request."},
 	{"site_waiting_requests", "gauge", "Requests that wait for a PHP worker."},
 	{"site_cpu_seconds_total", "counter", "Processor time of pages, tasks and transfers."},
+	{"site_cpu_percent", "gauge", "Use of one processor in the last five seconds."},
 	{"site_memory_bytes", "gauge", "Memory of pages, tasks and transfers."},
 	{"site_memory_limit_bytes", "gauge", "The key total-memory."},
 	{"site_disk_bytes", "gauge", "Size of the files of the site's user."},

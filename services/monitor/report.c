@@ -12,7 +12,7 @@
 
 static bool is_in_use(const struct view *view, const char *site)
 {
-	static const char *const users[] = {"share", "php-cgi", "cron", "transfer"};
+	static const char *const users[] = {"share", "php-cgi", "cron", "command", "transfer"};
 
 	for (size_t i = 0; i < sizeof(users) / sizeof(*users); i++) {
 		const struct view_service *service = view_service(view, users[i], site);

@@ -198,6 +198,7 @@ static const struct verb verbs[] = {
 	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys"},
 	{"cluster", cmd_client, "list", "list the clusters that -H knows"},
 	{"support", cmd_client, "[FILE]", "archive the logs and state of all nodes"},
+	{"top", cmd_client, "", "show what each site uses now"},
 	{0},
 };
 

@@ -86,8 +86,10 @@ enum operator_role operator_role_needed(char *const word[])
 {
 	/* These would start a supervisor, a worker or another program: src/main.c. */
 	if (word[0][0] == '-' ||
-	    is_listed("worker demo image updates cluster node support", word[0]))
+	    is_listed("worker demo image updates cluster node support top", word[0]))
 		return OPERATOR_NOBODY;
+	if (strcmp(word[0], "run") == 0)
+		return OPERATOR_ADMIN; /* its options are the script's */
 	for (char *const *at = word; *at; at++)
 		if (is_listed("--exec --cluster", *at))
 			return OPERATOR_NOBODY;

@@ -8,6 +8,7 @@ static const struct php_site defaults = {
 
 static const struct verb verbs[] = {
 	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "send a request directly to a php node"},
+	{"run", cmd_run, "SITE php [ARGUMENT...]", "run PHP in a site's sandbox"},
 	{0},
 };
 
@@ -15,6 +16,7 @@ static const struct worker workers[] = {
 	{"access-log", access_log_worker},
 	{"warm-up", warm_up_worker},
 	{"cron", cron_worker},
+	{"command", command_worker},
 	{"site-limits", site_limits_worker},
 	{"php-versions", php_versions_worker},
 	{0},

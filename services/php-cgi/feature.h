@@ -53,6 +53,8 @@ void php_warn(const struct cluster *cluster, struct config_report *warnings);
 int access_log_worker(int argc, char **argv);
 int warm_up_worker(int argc, char **argv);
 int cron_worker(int argc, char **argv);
+int command_worker(int argc, char **argv);
+int cmd_run(int argc, char **argv);
 int site_limits_worker(int argc, char **argv);
 int php_versions_worker(int argc, char **argv);
 int cmd_fcgi(int argc, char **argv);

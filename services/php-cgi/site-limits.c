@@ -170,6 +170,8 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 		/* What happened before this process started may be days old. */
 		site->usage =
 			before ? usage_of(before, site->name) : (struct usage){.last = sample};
+		metrics_put_site("cpu_percent", site->name,
+				 usage_cpu_pct(&site->usage.last, &sample));
 		usage_update(&site->usage, &sample, processors > 0 ? (unsigned)processors : 1);
 		if (usage_is_stuck(&site->usage))
 			kill_service(slice, largest.name);

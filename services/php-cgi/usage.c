@@ -56,6 +56,13 @@ static bool is_busy(const struct usage_sample *before, const struct usage_sample
 	return 100 * used_pct >= BUSY_PCT * most_pct;
 }
 
+uint64_t usage_cpu_pct(const struct usage_sample *last, const struct usage_sample *now)
+{
+	if (now->at_ms <= last->at_ms || now->cpu_us < last->cpu_us)
+		return 0;
+	return (now->cpu_us - last->cpu_us) / 10 / (now->at_ms - last->at_ms);
+}
+
 void usage_update(struct usage *usage, const struct usage_sample *now, unsigned processors)
 {
 	const struct usage_sample *before = &usage->last;

@@ -33,6 +33,8 @@ struct usage {
 	uint64_t stalled_ms;			      /* only reloading its code for so long */
 };
 
+/* Of one processor, between two readings. */
+uint64_t usage_cpu_pct(const struct usage_sample *last, const struct usage_sample *now);
 void usage_update(struct usage *usage, const struct usage_sample *now, unsigned processors);
 /*
  * Whether one of its services must be killed now. The kernel kills only when no page of a file is

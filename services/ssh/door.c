@@ -46,14 +46,15 @@ static int print_keys(const char *user)
 	return 0;
 }
 
-static int connect_to(const char *user)
+static int connect_to(const char *user, const char *command)
 {
+	const bool is_php = strcspn(command, " \t") == 3 && strncmp(command, "php", 3) == 0;
 	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES], site[NAME_BYTES];
 
 	errno = EINVAL;
 	if (!site_of(user, site))
 		return -1;
-	snprintf(path, sizeof(path), DOOR_SOCKETS "%s", site);
+	snprintf(path, sizeof(path), "%s%s", is_php ? DOOR_PHP_SOCKETS : DOOR_SOCKETS, site);
 	return socket_connect(path);
 }
 
@@ -65,7 +66,7 @@ int door(int argc, char **argv)
 	if (argc == 3 && strcmp(argv[1], "keys") == 0)
 		return print_keys(argv[2]);
 	if (argc != 3 || strcmp(argv[1], "-c") != 0 || !site || strchr(site, '/')) {
-		log_warnx("there is no shell here: files come and go by sftp and rsync");
+		log_warnx("there is no shell here: only sftp, rsync and php");
 		return 1;
 	}
 	const char *command = argv[2];
@@ -74,7 +75,7 @@ int door(int argc, char **argv)
 		command = getenv("SSH_ORIGINAL_COMMAND");
 		command = command ? command : "";
 	}
-	int fd = connect_to(site);
+	int fd = connect_to(site, command);
 	if (fd < 0) {
 		log_warn("the site's files cannot be reached just now");
 		return 1;

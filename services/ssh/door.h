@@ -18,10 +18,11 @@
 
 #include "services/ssh/feature.h"
 
-#define DOOR_NAME    "ssh-door"
-#define DOOR_KEYS    "/run/ssh/keys"
-#define DOOR_SOCKETS "/run/transfer-" /* and the site's name: handover.h */
-#define DOOR_VISITOR "VISITOR"	      /* in the environment: his address */
+#define DOOR_NAME	 "ssh-door"
+#define DOOR_KEYS	 "/run/ssh/keys"
+#define DOOR_SOCKETS	 "/run/transfer-" /* and the site's name: handover.h */
+#define DOOR_PHP_SOCKETS "/run/command-"  /* the same, if COMMAND is `php …` */
+#define DOOR_VISITOR	 "VISITOR"	  /* in the environment: his address */
 
 int door(int argc, char **argv);
 

@@ -232,9 +232,11 @@ static void a_site_is_nobody_elses_business(void **state)
 		const char *data, *php, *web;
 	} row[] = {
 		{"", "", SITE, "+share-owner@c.example ~certificates",
-		 "+share@c.example +php-cgi@c.example", "+share@c.example +access-log@c.example"},
+		 "+share@c.example +php-cgi@c.example +command@c.example",
+		 "+share@c.example +access-log@c.example"},
 		{"", SITE, "", "~certificates -share-owner@c.example",
-		 "-share@c.example -php-cgi@c.example", "-share@c.example -access-log@c.example"},
+		 "-share@c.example -php-cgi@c.example -command@c.example",
+		 "-share@c.example -access-log@c.example"},
 		{"", SITE, SITE "names = d.example\n", "~certificates", "", ""},
 		{"", SITE, SITE "redirect = /a /b\nredirect = e.example c.example\n",
 		 "~certificates", "", ""},
@@ -246,18 +248,19 @@ static void a_site_is_nobody_elses_business(void **state)
 		 "~share@c.example"},
 		{"", SITE, SITE "password = /a /.b\n", "", "", "+passwords"},
 		{"", SITE, SITE "upload = 1G\n", "", "~php-cgi@c.example", ""},
-		{"", SITE, SITE "memory = 1G\n", "", "~php-cgi@c.example", ""},
+		{"", SITE, SITE "memory = 1G\n", "", "~php-cgi@c.example ~command@c.example", ""},
 		{"", SITE, SITE "workers = 3\n", "", "~php-cgi@c.example", ""},
-		{"", SITE, SITE "php = date.timezone=UTC\n", "", "~php-cgi@c.example", ""},
+		{"", SITE, SITE "php = date.timezone=UTC\n", "",
+		 "~php-cgi@c.example ~command@c.example", ""},
 		{"", SITE, SITE "cron = @daily php x.php\n", "", "+cron@c.example", ""},
 		{"", SITE, SITE "warm-up = / /a.php\n", "", "+warm-up@c.example", ""},
 		{"", SITE, SITE "port = 2345\n", "", "~php-cgi@c.example", "~access-log@c.example"},
 		{"", "[share c.example]\naddress = nfs-a\nuser = 1004\n", SITE,
-		 "~share-owner@c.example", "~php-cgi@c.example", ""},
+		 "~share-owner@c.example", "~php-cgi@c.example ~command@c.example", ""},
 		{"", "[share c.example]\naddress = nfs-b\nuser = 1003\n", SITE, "",
 		 "~share@c.example", "~share@c.example"},
 		{"mail-relay = mail.example:25\n", SITE, SITE "mail = none\n", "",
-		 "~php-cgi@c.example", ""},
+		 "~php-cgi@c.example ~command@c.example", ""},
 	};
 	(void)state;
 	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++) {
@@ -294,8 +297,8 @@ static void settings_restart_whom_they_are_about(void **state)
 	} row[] = {
 		{"nameserver = 192.0.2.1\n", "+nameserver@192.0.2.1", "+nameserver@192.0.2.1", ""},
 		{"timeserver = 192.0.2.1\n", "~clock-server", "~clock", "~clock"},
-		{"mail-relay = mail.example:25\n", "+mail", "~php-cgi@a.example ~php-cgi@b.example",
-		 ""},
+		{"mail-relay = mail.example:25\n", "+mail",
+		 "~php-cgi@a.example ~php-cgi@b.example ~command@a.example ~command@b.example", ""},
 		{"acme = https://acme.example/dir\n", "~certificates", "", ""},
 		{"trusted-proxy = 192.0.2.1\n", "", "", ""},
 		{"balance = sticky\n", "",

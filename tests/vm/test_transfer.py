@@ -1,8 +1,10 @@
 """What a site's owner sends by SFTP and rsync outlives the machines that it passes through: he connects again and goes on, and no visitor ever
 gets half of a file."""
 
+import concurrent.futures
 import http.client
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -119,6 +121,13 @@ def test_uploads_survive_the_machines_that_they_pass(tmp_path, measured):
         cluster.favour_data()  # `apply` keeps all six busy at once
         owner = Owner(cluster, str(tmp_path))
         wait_for("the first connection", lambda: owner.run(owner.sftp(), "pwd\n").returncode == 0)
+        php = owner.run(["ssh", *owner.options, f"{SITE}@127.0.0.1", "php"], "<?php echo getcwd(); exit(7);")
+        assert (php.returncode, php.stdout) == (7, f"/srv/{SITE}"), php
+        busy = "for ($end = time() + 30; time() < $end;); echo PHP_SAPI;"
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            command = pool.submit(cluster.demo, "client", "run", "b.example", "--", "php", "-r", busy)
+            wait_for("the busy site first", lambda: re.match(r"SITE .*\nb.example +\d\d+ +\d+ MiB", cluster.demo("client", "top").stdout))
+            assert command.result().stdout == "cli"
         goes_on(cluster, owner, "film.bin", owner.sftp("-l", "8000"), owner.sftp(), lambda: php_node(cluster), measured)
         goes_on(cluster, owner, "tape.bin", owner.rsync("tape.bin", "--bwlimit=1000"), owner.rsync("tape.bin"), lambda: web_node(cluster),
                 measured)
