@@ -47,5 +47,6 @@ def run(transport: Transport, as_json: bool) -> int:
             metrics.append(future.result())
         except ClientError as error:
             print(f"supervisor: without {node.name}: {printable(' '.join(str(error).split()))}", file=sys.stderr)
-    print((json.dumps if as_json else render)(combine(metrics)))
+    rows = combine(metrics)
+    print(json.dumps(rows) if as_json else render(rows))
     return int(len(metrics) < len(nodes))

@@ -34,7 +34,8 @@ def test_a_client_is_limited_however_it_spells_the_path_and_nobody_else_is(site)
     assert [status(site, "203.0.113.1", "/search") for _ in range(4)] == [200, 200, 200, 429]
     for path in ("/search/x", "//Search?q", "/%73earch", "/x/../search", "/index.php/search"):
         assert status(site, "203.0.113.1", path) == 429, path
-    assert status(site, "203.0.113.1", "/searching") == status(site, "203.0.113.2", "/search") == status(site, "203.0.113.1", "/", host="c.example") == 200
+    assert status(site, "203.0.113.1", "/searching") == status(site, "203.0.113.2", "/search") == 200
+    assert status(site, "203.0.113.1", "/", host="c.example") == 200
 
 
 def test_only_a_trusted_proxy_names_the_client(site):
