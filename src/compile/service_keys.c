@@ -418,6 +418,9 @@ const struct key service_keys[] = {
 	 "group whose members may connect to the service's Unix sockets, instead of the service's "
 	 "user",
 	 ONE | NO_GROUP, .at = DEF(listen_gid), .service = set_listen_group},
+	{"ignore-on-drain", "`no`",
+	 "`yes`: `drain` does not wait for the clients of this service to disconnect", NO_GROUP,
+	 KIND_BOOL, .at = DEF(ignore_on_drain), .needs = "listen"},
 	{"defer-accept", "none",
 	 "time for which a TCP connection is not passed to the service unless it has sent data",
 	 NO_GROUP, KIND_TIME, .at = DEF(defer_accept_ms), .step = 1000, .least = 1000,

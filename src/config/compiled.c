@@ -209,6 +209,7 @@ static const struct codec_layout service = LAYOUT(
 	BYTES(check_retries),
 	BYTES(watchdog_ms),
 	BOOL(standby),
+	BOOL(ignore_on_drain),
 	BOOL(on_demand),
 	BYTES(idle_stop_ms),
 	BOOL(first),

@@ -247,6 +247,7 @@ struct service_def {
 
 	bool standby; /* its process is there before its lease, and waits for it */
 
+	bool ignore_on_drain;  /* its clients never leave */
 	bool on_demand;	       /* started by its first client */
 	uint32_t idle_stop_ms; /* on demand: unused that long, it is stopped; 0: never */
 

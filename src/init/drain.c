@@ -22,6 +22,8 @@ static struct {
 
 static bool has_clients(const struct instance *instance)
 {
+	if (instance->def->ignore_on_drain)
+		return false;
 	for (size_t i = 0; i < instance->def->listen_count; i++) {
 		const struct listen_def *listen = &instance->def->listen[i];
 		int clients = clients_remote(listen);

@@ -214,6 +214,12 @@ def test_a_recipient_that_fails_raises_an_alarm_and_doubles_no_message_of_anothe
     assert not any("cannot be delivered" in h.do(name, "why").stdout for name in NODES)
 
 
+def test_a_drain_does_not_wait_for_the_connections_of_reports(h):
+    h.do("data1", "drain", "--force")
+    h.do("data1", "undrain")
+    h.wait_ready()
+
+
 def test_a_page_without_news_says_so(h, browser):
     assert not shown(browser, ".stale:not([hidden])")
     h.kill("web1")
