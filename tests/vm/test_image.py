@@ -178,7 +178,7 @@ def test_users(images):
         lines = (images / role / "root/etc/passwd").read_text().splitlines()
         users = {line.split(":")[0]: int(line.split(":")[2]) for line in lines}
         assert users == {"root": 0, "www-data": 33, "nobody": 65534, "php": 800, "gossip": 801, "log": 802, "database": 804, "clock": 805,
-                         "ssh": 806}
+                         "ssh": 806, "_operator": 809, "dhcpcd": 810, "restic": 813}
 
 
 # --- bad input
