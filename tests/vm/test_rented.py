@@ -116,7 +116,7 @@ def open_ports(address, ports):
 
 def test_only_the_documented_ports_respond(hosting):
     """Not even with a reset. The SFTP port sends one until a site has a key."""
-    ports = [*range(1, 128), 443, 2049, 2050, 3306, 4789, 7788, 7789, 7922, 7946, 7947, 7948, 7980, 21064, *range(20000, 65536, 997)]
+    ports = [*range(1, 128), 443, 499, 2049, 2050, 3306, 4789, 7788, 7789, 7922, 7946, 7947, 7948, 7980, 21064, *range(20000, 65536, 997)]
     for name, server in hosting.servers.items():
         assert open_ports(server.address, ports) == ({22, 80, 443, 7922, 7980} if name.startswith("web") else {7922}), name
 
