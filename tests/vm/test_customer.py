@@ -192,9 +192,10 @@ def serves(cluster, world, measured):
         cluster.wait_home()  # a failback would cut the next upload before there is anything to resume
     wait_for("all orders", lambda: len(set(world.mails())) == 4, 600)
     wait_for("it is renewed, and shown", lambda: cluster.certificate() != first and kind(cluster) == "acme", ORDER_S)
+    wait_for("four runs of the task", lambda: cluster.read("data1", "/data/a.example/ticks").count("\n") > 3 or time.sleep(2), 600)
     ticks = cluster.read("data1", "/data/a.example/ticks").splitlines()
     measured("customer: minutes of a task", len(ticks))
-    assert len(ticks) > 3 and not missing_or_double(ticks), ticks
+    assert not missing_or_double(ticks), ticks
 
 
 def test_a_customers_site_has_all_it_needs_while_machines_die(measured, tmp_path):
