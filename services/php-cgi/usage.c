@@ -49,11 +49,7 @@ static bool is_busy(const struct usage_sample *before, const struct usage_sample
 	const uint64_t most_pct =
 		now->cpu_max_pct && now->cpu_max_pct < all_pct ? now->cpu_max_pct : all_pct;
 
-	if (before->at_ms == 0 || now->at_ms <= before->at_ms || now->cpu_us < before->cpu_us)
-		return false;
-	const uint64_t used_pct =
-		(now->cpu_us - before->cpu_us) / 10 / (now->at_ms - before->at_ms);
-	return 100 * used_pct >= BUSY_PCT * most_pct;
+	return before->at_ms != 0 && 100 * usage_cpu_pct(before, now) >= BUSY_PCT * most_pct;
 }
 
 uint64_t usage_cpu_pct(const struct usage_sample *last, const struct usage_sample *now)

@@ -12,6 +12,7 @@
 #include "src/init/filters.h"
 #include "src/init/notify.h"
 #include "src/init/supervise.h"
+#include "src/process/cgroup.h"
 
 /* Between two tries of a readiness command, doubled each time. */
 #define AGAIN_MS     50
@@ -391,20 +392,11 @@ static bool waits_for_a_disk(const struct instance *instance)
 	return state && strncmp(state, ") D", 3) == 0;
 }
 
-/* Of all processes of this run. 0 without a cgroup. */
-static uint64_t cpu_used_ms(const struct instance *instance)
-{
-	char text[48] = ""; /* the first line is "usage_usec N" */
-
-	small_file_read(instance->cgroup_fd, "cpu.stat", text, sizeof(text));
-	return strtoull(text + strcspn(text, " "), NULL, 10) / 1000;
-}
-
 /* Waiting behind its own children is no excuse: a fork bomb would never time out. */
 void probe_excuse_start(const struct instance *instance, struct life *life)
 {
 	if (life->state == LIFE_STARTING &&
-	    cpu_used_ms(instance) < instance->policy.start_timeout_ms)
+	    cgroup_cpu_us(instance->cgroup_fd) / 1000 < instance->policy.start_timeout_ms)
 		life_extend(life, life->since_ms,
 			    instance->policy.start_timeout_ms +
 				    waited_for_a_processor_ms(instance));
