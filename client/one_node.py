@@ -54,7 +54,11 @@ def settings_archive(path: pathlib.Path) -> bytes:
         files = {str(name): path / name for name in [pathlib.Path("cluster.conf"), *found] if not any(part[0] == "." for part in name.parts)}
     for file in (file for name, file in files.items() if len(os.fsencode(name)) >= 100):
         raise ClientError(f"{file}: the name is too long")
-    return ustar.pack({name: read(str(file)) for name, file in files.items()}, int(files["cluster.conf"].stat().st_mtime))
+    contents = {name: read(str(file)) for name, file in files.items()}
+    sites = sorted(path.glob("sites/[!.]*.conf"))
+    # As src/clusterfile/site_files.c joins them: thousands of files would make the archive too large.
+    contents["cluster.conf"] += b"".join(b"\n\n#: sites/%s\n%s" % (os.fsencode(file.name), read(str(file))) for file in sites)
+    return ustar.pack(contents, int(max(file.stat().st_mtime for file in (files["cluster.conf"], *path.glob("sites"), *sites))))
 
 
 def directory_archive(path: str) -> IO[bytes]:

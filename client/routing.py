@@ -18,7 +18,7 @@ NOTICE_S = 5
 ON_DATA_NODE = {
     "apply": "settings-store", "site": "settings-store", "fill": "share-files", "certificate": "certificates", "quota": "quota-watch",
     "database": "database-tend", "database access": "database-place", "lease move": None, "config": None, "site list": None,
-    "backup": "backup", "restore": "backup", "site clone": "backup", "site purge": "backup", "events": None, "notify": None,
+    "backup": "backup", "restore": "backup", "site clone": "backup", "site purge": "backup", "events": None, "notify": None, "cache": None,
 }
 COMMANDS_OTHERS = ("apply", "site add", "site remove", "site rename", "lease move")  # only the nodes in `operators` may
 ON_ANY_NODE = ("members", "lease", "timers", "help", "config", "site list", "diagram")
@@ -72,7 +72,7 @@ def choose(transport: Transport, command: Command) -> Node:
                 raise
             return first_ready(transport, cluster.vms, None)
     if command.verb == "run":
-        return first_ready(transport, [node for node in cluster.vms if node.role == "php"], "php-cgi")
+        return first_ready(transport, [node for node in cluster.vms if node.role == "php"], "turn-away")  # it starts after the sites
     if command.verb in ("drain", "undrain") and command.arguments:
         return cluster.node(command.arguments[0])
     if key not in ON_DATA_NODE:

@@ -16,14 +16,16 @@ DATA_COMMANDS = ("fence", "quota", "certificate")
 LOG_LINES = 1000
 SERVICE = re.compile(r"[a-z0-9][\w.@:-]{0,63}", re.ASCII)  # it becomes a file name
 # Sites, clients and operators decide what these print: PHP errors, URLs with tokens, SQL, command lines.
-PRIVATE_LOGS = ("php-cgi", "cron", "command", "warm-up", "access-log", "lighttpd", "spool", "transfer", "ssh", "mail", "mariadb",
+PRIVATE_LOGS = ("php-cgi", "cron", "command", "warm-up", "access-log", "access-logs", "lighttpd", "nginx", "page-cache", "spool",
+                "transfer", "ssh", "mail", "mariadb",
                 "operator", "agent", "backup")
 # Other keys of the cluster file can hold free text, such as a password in `php` or a token in `cron`.
 PLAIN_KEYS = """cluster voters operators gateway nameserver timeserver trusted-proxy balance database lease strict-reads drbd-timeout nfs-lease
     nfs-grace gossip-port ssh-port operator-port php-version role address address6 key disk cache prefer failback hold user names root rewrite
     https hsts requests upload workers memory total-memory cpu processes port database-size database-connections database-cpus database-memory
     database-time mail quota nfs network tunnel-port health-port endpoint card tunnel-key host hetzner-floating-ip
-    suspended short-name dashboard backup-keep backup-hour metrics-from metrics-port""".split()
+    suspended short-name dashboard backup-keep backup-hour metrics-from metrics-port idle-stop ports front-proxy page-cache
+    page-cache-size""".split()
 
 
 def redact(cluster_file: str) -> str:

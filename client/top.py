@@ -12,8 +12,8 @@ from transport import Transport, for_each, printable
 
 SAMPLE = re.compile(r'^supervisor_site_(\w+)\{site="([\w.-]+)"\} (\d{1,20}(?:\.\d+)?)$', re.ASCII | re.MULTILINE)
 # Both data nodes may report the same disk, so their values are not added.
-OF_ROLE = {"php": ("cpu_percent", "memory_bytes", "busy_workers", "waiting_requests"),
-           "data": ("database_connections", "database_bytes", "disk_bytes")}
+OF_ROLE = {"php": ("cpu_percent", "memory_bytes", "busy_workers", "waiting_requests", "file_bytes_per_second"),
+           "data": ("database_queries", "database_connections", "database_bytes", "disk_bytes")}
 FIELDS = [name for names in OF_ROLE.values() for name in names]
 
 
@@ -28,10 +28,15 @@ def combine(metrics: list[tuple[str, str]]) -> list[Row]:
     return sorted(({"site": site, **row} for site, row in sorted(sites.items())), key=lambda row: [-(row[name] or 0) for name in FIELDS])
 
 
+def cell(name: str, value: int) -> str:
+    return f"{value >> 10} KiB" if name.endswith("_per_second") else size(value) if name.endswith("_bytes") else str(value)
+
+
 def render(rows: list[Row]) -> str:
-    cells = [{name: "" if value is None else size(value) if name.endswith("_bytes") else str(value) for name, value in row.items()} for row in rows]
+    cells = [{name: "" if value is None else cell(name, value) for name, value in row.items()} for row in rows]
     return "\n".join(table(cells, site="SITE", cpu_percent="CPU%", memory_bytes="MEMORY", busy_workers="BUSY", waiting_requests="WAITING",
-                           database_connections="DB-CONN", database_bytes="DATABASE", disk_bytes="FILES")).lstrip()
+                           file_bytes_per_second="DISK/S", database_queries="QUERIES", database_connections="DB-CONN",
+                           database_bytes="DATABASE", disk_bytes="FILES")).lstrip()
 
 
 def run(transport: Transport, as_json: bool) -> int:

@@ -83,6 +83,7 @@ def add(image: Image, version: Version, more: Sequence[str] = ()) -> None:
             image.tree.link(f"/usr/lib/php/{number}/bin/{program}", f"/usr/bin/{program}{number}")  # first in a site's PATH
             if version.default:
                 image.tree.link(f"/usr/bin/{program}", program + number)
+        image.program(f"/usr/sbin/php-fpm{number}", where)
         image.whole_tree(f"{LIBRARIES}/gconv", (), where)  # the character sets of iconv
         before = set(image.used)
         for extension in _extensions(debs, version):

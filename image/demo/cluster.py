@@ -47,6 +47,7 @@ SHARE_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,62}")
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SITE = os.path.join(TOP, "image", "demo", "site")
+SMALL_SITE = os.path.join(TOP, "image", "demo", "small")
 
 
 def shares(site):
@@ -96,12 +97,18 @@ def cluster_file(keys, sites, php_version=None, top=()):
     return "\n".join(lines) + "\n"
 
 
+def small_sites(first: int, count: int) -> str:
+    """Sections for the sites from that number on, so that there are `count`."""
+    return "".join(f"\n[site s{index}.example]\naddress = {'nfs-b' if index % 2 else 'nfs-a'}\nseed = {SITE_IN_IMAGE}-small\n"
+                   f"user = {USER + index}\nport = {PORT + index}\nidle-stop = 2m\n" for index in range(first, count))
+
+
 class Cluster:
     """Everything that `up` needs, made when it is missing."""
 
-    def __init__(self, state, build, site, images, cold_spare=False, app=None, database=False):
+    def __init__(self, state, build, site, images, cold_spare=False, app=None, database=False, count=0):
         """`site`: a directory of shares; `app`: an application, one more share. Without any of them: the demo's own site.
-        `database`: each share has one."""
+        `database`: each share has one. `count`: small sites are added up to so many."""
         self.state, self.build = state, build
         self.site = os.path.abspath(site or SITE) if site or not app else None
         self.app = application.place(app) if app else None
@@ -109,7 +116,7 @@ class Cluster:
         self.app_share = None
         self.access = Access(build, state.cluster)
         self.cold_spare = cold_spare
-        self.database = database
+        self.database, self.count = database, count
         self.given_images = images
         self.images = images or os.path.join(build, "demo-images")
         self.machines = {name: self._machine(name) for name in NODES}
@@ -129,6 +136,8 @@ class Cluster:
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
             machine.memory_mib += 96  # two PHP versions, and two sites with 60 MiB each
+        if self.count:
+            machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
         return machine
 
     def spare(self):
@@ -153,6 +162,8 @@ class Cluster:
         self.shares = shares(self.site) if self.site else []
         if self.app:
             self.app_share = application.share_of(self.app, self.build, say)
+            if self.count:
+                self.app_share = dataclasses.replace(self.app_share, lines=(*self.app_share.lines, "page-cache = 5m"))
             self.shares.append(self.app_share)
         if self._names_php_versions():
             if not self.site and os.path.dirname(self.app) == application.KNOWN:
@@ -182,7 +193,7 @@ class Cluster:
 
     def _make_disks(self, app_mib):
         """Sparse files. A large application gets larger ones: it is to have room to grow."""
-        data_mib = DATA_MIB * 4 if wants_database(self.shares) else DATA_MIB
+        data_mib = DATA_MIB * 4 if wants_database(self.shares) or self.count else DATA_MIB
         for machine in self.machines.values():
             for serial, size in (("data", max(data_mib, 4 * app_mib)), ("cache", max(CACHE_MIB, 2 * app_mib))):
                 path = machine.disks.get(serial, (None,))[0]
@@ -248,7 +259,7 @@ class Cluster:
 
     def _write_config(self):
         text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            self.access.cluster_lines())
+                            self.access.cluster_lines()) + small_sites(len(self.shares), self.count)
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():
@@ -320,7 +331,7 @@ class Cluster:
         if role == "data" and wants_database(self.shares):
             command += ["--with", "mariadb"]
         if role == "data":
-            command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}"]
+            command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}", "--add", f"{SMALL_SITE}:{SITE_IN_IMAGE}-small"]
         if role == "data" and self.app:
             command += ["--add", f"{self.app_share.folder}:{SITE_IN_IMAGE}/{self.app_share.name}"]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

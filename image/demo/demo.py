@@ -29,7 +29,7 @@ from state import Busy, DemoError, Interrupted, State, boot_id, interrupts
 
 USAGE = f"""\
 usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [--app APP] [--site DIR] [--images DIR]
-                          [--deadline SECONDS] [--cold-spare] [--database] [VERB …]
+                          [--deadline SECONDS] [--cold-spare] [--database] [--sites N] [VERB …]
 
   (none)                boot the cluster, stay, power it off on Ctrl-C
   up                    boot it; returns when the site answers
@@ -66,6 +66,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   --images DIR          boot DIR/{{data,php,web}} instead of baking them
   --deadline SECONDS    for `up` and `apply` (300, with an application 1200)
   --database            each site has a database: MariaDB on the data nodes. Also where an application asks for one
+  --sites N             add small sites up to N, as s7.example. They rest while unused, and the application gets a page cache
   --cold-spare          `up` leaves web2 switched off. The host is a member of the cluster then, and switches web2 on when no
                         other web node is alive and ready; `ctl host ARG…` asks it. --no-cold-spare: a later `up` without
 """
@@ -108,7 +109,8 @@ class Demo:
         self.wish = options.cold_spare  # None: as before
         cold = self.network is not None if self.wish is None else self.wish
         self.cluster = recipe.Cluster(self.state, self.build, chosen.get("site"), options.images or self.kept.get("images"), cold,
-                                      chosen.get("app"), self.kept.get("database") if options.database is None else options.database)
+                                      chosen.get("app"), self.kept.get("database") if options.database is None else options.database,
+                                      options.sites or self.kept.get("sites", 0))
         self.spare = self.cluster.spare()
         self.switch = self.state.process("switch")
         self.switch_child = None
@@ -126,7 +128,8 @@ class Demo:
     def keep(self):
         with open(os.path.join(self.state.path, "options"), "w", encoding="utf-8") as file:
             json.dump({"port": self.port, "site": self.cluster.site, "app": self.cluster.app,
-                       "images": self.cluster.given_images, "network": self.network, "database": self.cluster.database}, file)
+                       "images": self.cluster.given_images, "network": self.network, "database": self.cluster.database,
+                       "sites": self.cluster.count}, file)
 
     def machine(self, name):
         try:
@@ -628,7 +631,7 @@ def verb_apply(demo, words):
     content = io.BytesIO()
     if os.path.isdir(path):
         with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-            for name in ("cluster.conf", "services", "profiles"):
+            for name in ("cluster.conf", "sites", "services", "profiles"):
                 if os.path.exists(os.path.join(path, name)):
                     tar.add(os.path.join(path, name), name)
     else:
@@ -826,6 +829,7 @@ def parse(argv):
                                      usage="demo [OPTION…] [VERB …] (see: demo help)")
     parser.add_argument("--state")
     parser.add_argument("--port", type=int)
+    parser.add_argument("--sites", type=int)
     parser.add_argument("--app")
     parser.add_argument("--site")
     parser.add_argument("--images")

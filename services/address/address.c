@@ -371,7 +371,7 @@ int address_worker(int argc, char **argv)
 		log_warnx("usage: address hold|del NAME");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	const struct cluster_address *wanted = worker_address(&context, argv[2]);
 	if (wanted == NULL)
 		return 2;

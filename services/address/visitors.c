@@ -668,7 +668,7 @@ int visitors_worker(int argc, char **argv)
 		return 2;
 	}
 	desk.repeat = VISITORS_MAX;
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (find_all(&desk, &context) < 0 || open_all(&desk, &context) < 0 || give_up_rights() < 0)
 		return 1;
 	look_at_places(&desk, loop_now_ms());

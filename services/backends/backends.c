@@ -36,7 +36,7 @@
 struct gate {
 	struct worker_context context;
 	size_t given; /* ports that do not change; those of the shares stand behind them */
-	uint16_t port[GATE_PORTS_MAX];
+	uint16_t port[GATE_PORTS_MAX + CLUSTER_SHARES_MAX];
 	size_t ports;
 	int cgroup_fd; /* -1: there is none: the gate stays open */
 	int link_fd;   /* the program at work; -1: none */
@@ -95,10 +95,13 @@ static void set_gate(struct gate *gate)
 
 static void end_connections(const struct gate *gate, size_t i, bool unanswered)
 {
+	const bool all =
+		gate->ports > GATE_PORTS_MAX; /* a search for each port would take too long */
 	int ended = 0;
 
-	for (size_t k = 0; k < gate->ports; k++) {
-		int there = tcp_abort(gate->backend[i].address, gate->port[k], unanswered);
+	for (size_t k = 0; k < (all ? 1 : gate->ports); k++) {
+		int there =
+			tcp_abort(gate->backend[i].address, all ? 0 : gate->port[k], unanswered);
 		if (there < 0) {
 			log_warn("end connections to %s", gate->name[i]);
 			return;
@@ -191,7 +194,7 @@ static bool on_event(struct gate *gate, const struct control_event *event)
 static void take_ports(struct gate *gate, const struct cluster *cluster)
 {
 	gate->ports = gate->given;
-	for (size_t i = 0; i < cluster->share_count && gate->ports < GATE_PORTS_MAX; i++) {
+	for (size_t i = 0; i < cluster->share_count; i++) {
 		size_t k = 0;
 		while (k < gate->given && gate->port[k] != cluster->share[i].port)
 			k++;

@@ -17,8 +17,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define BACKENDS_MAX	 128 /* = CLUSTER_NODES_MAX */
-#define GATE_PORTS_MAX	 65  /* = CLUSTER_SHARES_MAX, and that of SSH */
+#define BACKENDS_MAX 128 /* = CLUSTER_NODES_MAX */
+#define GATE_PORTS_MAX \
+	65 /* that are told apart; of more, the first one and a range of the others */
 #define GATE_INSNS_MAX	 (3 * BACKENDS_MAX + GATE_PORTS_MAX + 24)
 #define GATE_SYN_RETRIES 1 /* connect(2) fails after 3 s */
 

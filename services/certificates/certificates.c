@@ -19,6 +19,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <fcntl.h>
 
 #include "services/certificates/feature.h"
 #include "services/certificates/order.h"
@@ -32,12 +33,14 @@
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
+#include "services/certificates/pace.h"
 
-#define LOOK_MS	     15000
-#define LOOK_SOON_MS 500
-#define SOON_MS	     60000 /* after the start a lease may come at any moment */
-#define TEND_MS	     (60 * 60 * 1000)
-#define SETTLE_MS    5000
+#define LOOK_MS		15000
+#define LOOK_SOON_MS	500
+#define SOON_MS		60000 /* after the start a lease may come at any moment */
+#define TEND_MS		(60 * 60 * 1000)
+#define RESTING_TEND_MS (UINT64_C(24) * 60 * 60 * 1000)
+#define SETTLE_MS	5000
 #define PAUSE_MIN_MS \
 	(30 * 60 * 1000ull) /* Let's Encrypt takes no more than five failures an hour */
 #define SILENCE_MIN_MS (5 * 60 * 1000ull)
@@ -54,6 +57,13 @@ struct refusal {
 	char names[PAIR_WHY_BYTES]; /* that it refused, as far as is known and they fit */
 };
 
+/* What visitors of a site see. */
+struct choice {
+	enum pair_kind kind; /* PAIR_KINDS: nothing */
+	time_t from, until;
+	char problem[PAIR_WHY_BYTES]; /* of the operator's own one */
+};
+
 struct keeper {
 	const struct cluster *cluster;
 	const char *store, *authority, *contact, *binding;
@@ -63,15 +73,12 @@ struct keeper {
 	struct timespec changed[PAIR_KINDS]; /* the directories' times, when that was last done */
 	struct refusal refusal[CLUSTER_SHARES_MAX], silence; /* of a site; of all */
 	time_t looked[CLUSTER_SHARES_MAX];		     /* see struct renewal; 0: not yet */
-	time_t expires[CLUSTER_SHARES_MAX];
+	/* Each look runs OpenSSL. A site that can rest gets one when it is due, or its files change. */
+	struct choice choice[CLUSTER_SHARES_MAX];
+	uint64_t due_ms[CLUSTER_SHARES_MAX];
+	ino_t files[CLUSTER_SHARES_MAX];
+	bool chosen[CLUSTER_SHARES_MAX];
 	char missing[TEXT_BYTES], alarm[TEXT_BYTES];
-};
-
-/* What visitors of a site see. */
-struct choice {
-	enum pair_kind kind; /* PAIR_KINDS: nothing */
-	time_t from, until;
-	char problem[PAIR_WHY_BYTES]; /* of the operator's own one */
 };
 
 /* "a.example since 2026-12-22, b.example …", as much as fits. */
@@ -176,12 +183,18 @@ static bool is_good(const char *path, enum pair_kind kind, const struct words *n
 }
 
 /* The best that there is, and if there is none, one of our own making. */
-static void choose(const struct keeper *keeper, const char *site, const struct words *names,
-		   struct choice *choice)
+static void choose(const struct keeper *keeper, const struct cluster_share *share,
+		   const struct words *names, struct choice *choice)
 {
+	const char *site = share->name;
 	char path[PAIR_PATH_BYTES];
 
 	*choice = (struct choice){.kind = PAIR_OWN};
+	/* The web nodes' default certificate is as good as a self-signed one. */
+	if (site_can_rest(share) && share->id > 1 && !keeper->files[share->id - 1]) {
+		choice->kind = PAIR_KINDS;
+		return;
+	}
 	for (; choice->kind < PAIR_KINDS; choice->kind++) {
 		pair_path(path, keeper->store, site, choice->kind);
 		if (is_good(path, choice->kind, names, choice))
@@ -194,8 +207,11 @@ static void choose(const struct keeper *keeper, const char *site, const struct w
 		show(keeper, site, path);
 }
 
-static void look_again_in(struct keeper *keeper, uint64_t ms)
+/* `share` NULL: no site in particular. */
+static void look_again_in(struct keeper *keeper, const struct cluster_share *share, uint64_t ms)
 {
+	if (share && loop_now_ms() + ms < keeper->due_ms[share->id - 1])
+		keeper->due_ms[share->id - 1] = loop_now_ms() + ms;
 	if (loop_now_ms() + ms < keeper->next_ms)
 		keeper->next_ms = loop_now_ms() + ms;
 }
@@ -216,7 +232,7 @@ static struct renewal read_renewal(struct keeper *keeper, struct arena *arena,
 	if (access(path, F_OK) == 0 && !pair_read(arena, path, &renewal.present, why))
 		renewal.present = (struct pair){0};
 	if (renewal_next_stage(&renewal) > 0)
-		look_again_in(keeper,
+		look_again_in(keeper, share,
 			      (uint64_t)(renewal_next_stage(&renewal) - renewal.now) * 1000);
 	return renewal;
 }
@@ -252,7 +268,8 @@ static enum order_end ask_authority(struct keeper *keeper, const struct cluster_
 	worker_status("%s: asking %s for a certificate", share->name, keeper->authority);
 	log_info("%s: asking %s for a certificate", share->name, keeper->authority);
 	refusal->names[0] = '\0';
-	while ((end = order_get(&order, &names, path, &refused)) == ORDER_REFUSED) {
+	while (pace_count(keeper->store, time(NULL)),
+	       (end = order_get(&order, &names, path, &refused)) == ORDER_REFUSED) {
 		const size_t used = strlen(refusal->names);
 		if (refused && renewal_needs(renewal, refused))
 			snprintf(refusal->names + used, sizeof(refusal->names) - used, "%s %s",
@@ -284,7 +301,11 @@ static uint64_t pause_left(struct keeper *keeper, const struct cluster_share *sh
 		stat(path, &st) == 0 && st.st_mtime > refusal->at && st.st_mtime <= time(NULL);
 	if (refusal->until_ms > now_ms && refusal->stage == renewal_stage(renewal) && !newly_forced)
 		return refusal->until_ms - now_ms;
-	return earliest_ms > now_ms ? earliest_ms - now_ms : 0;
+	return earliest_ms > now_ms
+		       ? earliest_ms - now_ms
+		       : (uint64_t)pace_wait_s(keeper->store, time(NULL),
+					       renewal_stage(renewal) != RENEWAL_EXPIRED) *
+				 1000;
 }
 
 /* Whether there is a new one. */
@@ -302,14 +323,14 @@ static bool renew(struct keeper *keeper, struct arena *arena, const struct clust
 	}
 	const uint64_t pause_ms = pause_left(keeper, share, &renewal, refusal);
 	if (pause_ms > 0) {
-		look_again_in(keeper, pause_ms);
+		look_again_in(keeper, share, pause_ms);
 		return false;
 	}
 	const enum order_end end = ask_authority(keeper, share, &renewal, names, refusal);
 	if (end == ORDER_SILENT) {
 		refuse(&keeper->silence, SILENCE_MIN_MS);
 		*refusal = keeper->silence;
-		look_again_in(keeper, refusal->pause_ms);
+		look_again_in(keeper, share, refusal->pause_ms);
 		return false;
 	}
 	keeper->silence = (struct refusal){0};
@@ -324,7 +345,7 @@ static bool renew(struct keeper *keeper, struct arena *arena, const struct clust
 		refuse(refusal, PAUSE_MIN_MS);
 		/* One that is old on arrival is renewed at once. */
 		refusal->stage = end == ORDER_DONE ? RENEWAL_FRESH : renewal_stage(&renewal);
-		look_again_in(keeper,
+		look_again_in(keeper, share,
 			      refusal->stage == renewal_stage(&renewal) ? refusal->pause_ms : 0);
 	}
 	return end == ORDER_DONE;
@@ -353,6 +374,8 @@ static void tell(struct keeper *keeper, const struct cluster_share *share,
 	}
 	if (choice->kind == PAIR_SELF_SIGNED)
 		add(keeper->missing, "%s since %s", share->name, pair_day(choice->from, day));
+	else if (choice->kind == PAIR_KINDS && site_can_rest(share))
+		add(keeper->missing, "%s", share->name);
 }
 
 /* At first it is only shown what is there: an authority may take its time. */
@@ -360,21 +383,51 @@ static void tend(struct keeper *keeper, const struct cluster_share *share, bool 
 {
 	struct words names = {0};
 	struct arena arena = {0};
-	struct choice choice;
+	const size_t i = (size_t)(share - keeper->cluster->share);
+	struct choice *choice = &keeper->choice[i];
+	const bool last = ask || !keeper->authority;
+	const bool due = !site_can_rest(share) || loop_now_ms() >= keeper->due_ms[i];
 
-	if (!site_names(&arena, keeper->cluster, share, &names)) {
-		log_warn("%s", share->name);
-		arena_free(&arena);
-		return;
+	if (due && !site_names(&arena, share, &names))
+		fatal("%s", share->name);
+	if (due && (!keeper->chosen[i] || !site_can_rest(share)))
+		choose(keeper, share, &names, choice);
+	keeper->chosen[i] = due && !last;
+	if (due && last)
+		keeper->due_ms[i] = loop_now_ms() + RESTING_TEND_MS;
+	if (due && ask && choice->kind != PAIR_OWN && renew(keeper, &arena, share, &names)) {
+		keeper->files[i]++;
+		choose(keeper, share, &names, choice);
 	}
-	choose(keeper, share->name, &names, &choice);
-	if (ask && choice.kind != PAIR_OWN && renew(keeper, &arena, share, &names))
-		choose(keeper, share->name, &names, &choice);
 	arena_free(&arena);
-	keeper->expires[share - keeper->cluster->share] =
-		choice.kind == PAIR_KINDS ? 0 : choice.until;
-	if (ask || !keeper->authority)
-		tell(keeper, share, &choice);
+	if (last && keeper->due_ms[i] < keeper->next_ms)
+		keeper->next_ms = keeper->due_ms[i];
+	if (last)
+		tell(keeper, share, choice);
+}
+
+static void find_changed_sites(struct keeper *keeper)
+{
+	static ino_t inode[CLUSTER_SHARES_MAX];
+	ino_t all[CLUSTER_SHARES_MAX] = {0};
+	char path[PAIR_PATH_BYTES];
+
+	/* After the kinds: the requests for a renewal, and what is shown. */
+	for (int kind = 0; kind < PAIR_KINDS + 2; kind++) {
+		snprintf(path, sizeof(path), "%s/%s", keeper->store,
+			 kind > PAIR_KINDS ? ""
+					   : pair_kinds[kind == PAIR_KINDS ? PAIR_ACME : kind]);
+		sites_listed(keeper->cluster, AT_FDCWD, path,
+			     kind == PAIR_KINDS ? ".renew" : ".pem", inode);
+		for (size_t i = 0; i < keeper->cluster->share_count; i++)
+			all[i] = all[i] * 65599 + inode[i];
+	}
+	for (size_t i = 0; i < keeper->cluster->share_count; i++)
+		if (all[i] != keeper->files[i]) {
+			keeper->files[i] = all[i];
+			keeper->due_ms[i] = 0;
+			keeper->chosen[i] = false;
+		}
 }
 
 /* Somebody has put or taken one since this was last asked. */
@@ -391,6 +444,8 @@ static bool has_changed(struct keeper *keeper)
 		due |= memcmp(&st.st_mtim, &keeper->changed[kind], sizeof(st.st_mtim)) != 0;
 		keeper->changed[kind] = st.st_mtim;
 	}
+	if (due)
+		find_changed_sites(keeper);
 	return due;
 }
 
@@ -403,7 +458,7 @@ static bool show_changes(void *owner)
 	if (has_changed(keeper)) {
 		for (size_t i = 0; i < cluster->share_count; i++)
 			tend(keeper, &cluster->share[i], false);
-		look_again_in(keeper, 0); /* to say what there is to say of them */
+		look_again_in(keeper, NULL, 0); /* to say what there is to say of them */
 	}
 	return is_ours(keeper);
 }
@@ -417,7 +472,12 @@ static void tend_all(struct keeper *keeper)
 	for (size_t i = 0; i < cluster->share_count; i++)
 		tend(keeper, &cluster->share[i], false);
 	for (size_t i = 0; keeper->authority && i < cluster->share_count; i++)
-		tend(keeper, &cluster->share[i], true);
+		if (!site_can_rest(&cluster->share[i]))
+			tend(keeper, &cluster->share[i], true);
+	/* The newest first: its owner is waiting. */
+	for (size_t i = cluster->share_count; keeper->authority && i-- > 0;)
+		if (site_can_rest(&cluster->share[i]))
+			tend(keeper, &cluster->share[i], true);
 	if (keeper->missing[0])
 		worker_status("self-signed, so that browsers warn: %s", keeper->missing);
 	else
@@ -429,10 +489,10 @@ static void publish(const struct keeper *keeper)
 {
 	metrics_begin();
 	for (size_t i = 0; keeper->ours_ms && i < keeper->cluster->share_count; i++)
-		if (keeper->expires[i])
+		if (keeper->choice[i].kind < PAIR_KINDS && keeper->choice[i].until)
 			metrics_put_site("certificate_expiry_timestamp_seconds",
 					 keeper->cluster->share[i].name,
-					 (uint64_t)keeper->expires[i]);
+					 (uint64_t)keeper->choice[i].until);
 	metrics_publish();
 }
 
@@ -460,12 +520,12 @@ int certificates_worker(int argc, char **argv)
 		return 2;
 	}
 	worker_load(&context);
-	keeper = (struct keeper){.cluster = context.cluster,
-				 .alone = alone,
-				 .store = argv[2],
-				 .authority = argc > 3 ? argv[3] : NULL,
-				 .contact = argc > 4 ? argv[4] : NULL,
-				 .binding = binding ? strdup(binding) : NULL};
+	keeper.cluster = context.cluster;
+	keeper.alone = alone;
+	keeper.store = argv[2];
+	keeper.authority = argc > 3 ? argv[3] : NULL;
+	keeper.contact = argc > 4 ? argv[4] : NULL;
+	keeper.binding = binding ? strdup(binding) : NULL;
 	/* No program that is started inherits the secret, or a capability. */
 	unsetenv("ACME_EAB");
 	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
@@ -474,10 +534,12 @@ int certificates_worker(int argc, char **argv)
 	snprintf(own, sizeof(own), "%s/%s", keeper.store, pair_kinds[PAIR_OWN]);
 	for (;;) {
 		if (!is_ours(&keeper)) {
-			if (keeper.ours_ms > 0)
+			if (keeper.ours_ms > 0) {
 				worker_alarm("", false);
+				memset(keeper.refusal, 0, sizeof(keeper.refusal));
+				memset(keeper.due_ms, 0, sizeof(keeper.due_ms));
+			}
 			keeper.ours_ms = keeper.next_ms = 0;
-			memset(keeper.refusal, 0, sizeof(keeper.refusal));
 			keeper.silence = (struct refusal){0};
 			worker_status("the node that serves them looks after them");
 		} else if (has_changed(&keeper) || loop_now_ms() >= keeper.next_ms) {

@@ -129,7 +129,7 @@ static int collect(const char *file, char text[PAIR_BYTES_MAX], size_t *used)
 }
 
 /* Whether visitors' browsers will take it, today and for the site. */
-static bool will_do(const struct target *place, const struct cluster_share *share, const char *path)
+static bool will_do(const struct cluster_share *share, const char *path)
 {
 	char why[PAIR_WHY_BYTES], day[16];
 	const time_t now = time(NULL);
@@ -138,8 +138,7 @@ static bool will_do(const struct target *place, const struct cluster_share *shar
 	struct pair pair;
 	size_t covered = 0;
 
-	bool good = site_names(&arena, place->cluster, share, &names) &&
-		    pair_read(&arena, path, &pair, why);
+	bool good = site_names(&arena, share, &names) && pair_read(&arena, path, &pair, why);
 	if (!good) {
 		log_warnx("%s: %s", share->name, why);
 	} else if (pair.until <= now || pair.from > now + CLOCKS_S) {
@@ -185,7 +184,7 @@ static int put(const struct target *place, const struct cluster_share *share,
 	snprintf(draft, sizeof(draft), "%s/%s/.%s", place->store, pair_kinds[PAIR_OWN],
 		 share->name);
 	pair_path(path, place->store, share->name, PAIR_OWN);
-	bool good = pair_write(draft, text, used, 0) == 0 && will_do(place, share, draft);
+	bool good = pair_write(draft, text, used, 0) == 0 && will_do(share, draft);
 	if (good && rename(draft, path) < 0) {
 		log_warn("rename %s to %s", draft, path);
 		good = false;

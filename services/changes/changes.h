@@ -9,6 +9,7 @@
  *
  * Over TCP: paths, "SHARE" or "SHARE/PATH", each with its NUL. An empty one says that all changes
  * are told: it is the first, and comes again each second. It is as open to the network as the shares themselves.
+ * A data node that has just started begins with CHANGES_SINCE_START and all paths so far. Then its return costs the php nodes no cache.
  */
 #ifndef SUPERVISOR_CHANGES_CHANGES_H
 #define SUPERVISOR_CHANGES_CHANGES_H
@@ -17,8 +18,9 @@
 
 #include "src/site/site.h"
 
-#define CHANGES_PORT	2050
-#define CHANGES_BEAT_MS 1000
+#define CHANGES_PORT	    2050
+#define CHANGES_BEAT_MS	    1000
+#define CHANGES_SINCE_START ".since-start"
 /* Of a php node: it is there while changes are heard. */
 #define CHANGES_HEARD "/run/changes-heard"
 

@@ -18,12 +18,14 @@
 #include "src/config/cluster.h"
 #include "src/worker/worker.h"
 
-#define CLIENTS_MAX  CLUSTER_NODES_MAX
-#define EVENTS_BYTES 65536
-#define OUT_BYTES    65536
-#define PATIENCE_S   1	/* with a client that takes nothing; then it has to begin anew */
-#define REST_MS	     50 /* meanwhile the kernel makes one of many changes of a file */
-#define HANDLE_BYTES 128
+#define CLIENTS_MAX   CLUSTER_NODES_MAX
+#define EVENTS_BYTES  65536
+#define OUT_BYTES     65536
+#define PATIENCE_S    1	 /* with a client that takes nothing; then it has to begin anew */
+#define REST_MS	      50 /* meanwhile the kernel makes one of many changes of a file */
+#define HANDLE_BYTES  128
+#define BACKLOG_MS    30000
+#define BACKLOG_BYTES 8192
 
 #define OF_NAMES (FAN_CREATE | FAN_DELETE | FAN_MOVED_FROM | FAN_MOVED_TO)
 #define OF_FILES (FAN_MODIFY | FAN_ATTRIB)
@@ -32,11 +34,14 @@ struct teller {
 	struct worker_context context;
 	const char *directory;
 	int root, listener;
-	int events;		 /* -1 while nobody hears: then a change costs nothing */
-	int client[CLIENTS_MAX]; /* -1: a free place */
-	char out[OUT_BYTES];	 /* to be sent to all */
-	size_t out_bytes, last;	 /* … of which the last path begins here */
-	uint64_t beat_ms;	 /* when the next one is due */
+	int events;		     /* -1 while nobody hears: then a change costs nothing */
+	int client[CLIENTS_MAX];     /* -1: a free place */
+	char out[OUT_BYTES];	     /* to be sent to all */
+	size_t out_bytes, last;	     /* … of which the last path begins here */
+	uint64_t beat_ms;	     /* when the next one is due */
+	char backlog[BACKLOG_BYTES]; /* all paths since the start */
+	size_t backlog_bytes;
+	uint64_t backlog_until_ms;
 	/* The directory that was looked for last, in this turn. */
 	unsigned char handle[HANDLE_BYTES];
 	size_t handle_bytes; /* 0: none */
@@ -59,6 +64,12 @@ static void flush(struct teller *t)
 {
 	for (size_t i = 0; t->out_bytes > 0 && i < CLIENTS_MAX; i++)
 		send_to(&t->client[i], t->out, t->out_bytes);
+	if (t->backlog_bytes + t->out_bytes > sizeof(t->backlog)) {
+		t->backlog_until_ms = 0;
+	} else {
+		memcpy(t->backlog + t->backlog_bytes, t->out, t->out_bytes);
+		t->backlog_bytes += t->out_bytes;
+	}
 	t->out_bytes = t->last = 0;
 }
 
@@ -181,6 +192,8 @@ static void welcome(struct teller *t)
 		if (t->events < 0)
 			watch(t);
 		t->client[i] = fd;
+		if (loop_now_ms() < t->backlog_until_ms)
+			send_to(&t->client[i], t->backlog, t->backlog_bytes);
 		send_to(&t->client[i], "", 1);
 		return;
 	}
@@ -220,7 +233,7 @@ static int beat(struct teller *t)
 			send_to(&t->client[i], "", 1);
 		t->beat_ms = now_ms + CHANGES_BEAT_MS;
 	}
-	if (t->events >= 0 && !somebody_hears(t))
+	if (t->events >= 0 && !somebody_hears(t) && now_ms >= t->backlog_until_ms)
 		drop(&t->events);
 	return t->events < 0 ? -1 : (int)(t->beat_ms - now_ms);
 }
@@ -255,13 +268,16 @@ int changes_tell(const char *directory)
 	static struct teller t;
 
 	t.directory = directory;
-	t.events = -1;
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		t.client[i] = -1;
-	worker_load(&t.context);
+	worker_load_only(&t.context, NULL);
 	t.root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (t.root < 0)
 		fatal("open %s", directory);
+	watch(&t);
+	strcpy(t.backlog, CHANGES_SINCE_START);
+	t.backlog_bytes = sizeof(CHANGES_SINCE_START);
+	t.backlog_until_ms = loop_now_ms() + BACKLOG_MS;
 	listen_here(&t);
 	worker_ready();
 	for (;;)

@@ -116,6 +116,15 @@ static void print_site(FILE *to, const struct picture *picture, const struct sit
 		fputs(backup < 0 ? "<td>–" : "<td>none", to);
 }
 
+static int busiest_first(const void *a, const void *b)
+{
+	const struct site_row *one = a, *other = b;
+
+	if (one->all_requests == other->all_requests)
+		return one->site->id - other->site->id;
+	return one->all_requests > other->all_requests ? -1 : 1;
+}
+
 static void print_sites(FILE *to, const struct picture *picture)
 {
 	const struct cluster *cluster = picture->cluster;
@@ -124,9 +133,10 @@ static void print_sites(FILE *to, const struct picture *picture)
 
 	for (size_t i = 0; i < picture->view->members; i++)
 		for (const char *at = picture->report[i].text;
-		     text_next(&at, "access-log: ", line);) {
-			char *numbers = text_split(line);
-			const struct cluster_share *site = cluster_find_share(cluster, line);
+		     text_next(&at, "access-log", line);) {
+			char *name = text_split(line),
+			     *numbers = text_split(name); /* also of access-logs */
+			const struct cluster_share *site = cluster_find_share(cluster, name);
 			if (site)
 				add_traffic(&row[site - cluster->share], numbers);
 		}
@@ -135,10 +145,15 @@ static void print_sites(FILE *to, const struct picture *picture)
 		"minutes</h2><table><tr><th>Site<th class='wide'>Traffic<th>Requests<th>Errors<th "
 		"class='wide'>Files<th>Backup",
 		TRAFFIC_MINUTES);
-	for (size_t i = 0; i < cluster->share_count; i++) {
+	for (size_t i = 0; i < cluster->share_count; i++)
 		row[i].site = &cluster->share[i];
+	if (cluster->share_count > SITES_STANDING_MAX)
+		qsort(row, cluster->share_count, sizeof(*row), busiest_first);
+	for (size_t i = 0; i < MIN(cluster->share_count, SITES_STANDING_MAX); i++)
 		print_site(to, picture, &row[i]);
-	}
+	if (cluster->share_count > SITES_STANDING_MAX)
+		fprintf(to, "<tr><td class='soft'>and %zu with less traffic",
+			cluster->share_count - SITES_STANDING_MAX);
 	print_size(to, "</table><small>Free disk space: ", reported(picture, "quota", "_free"));
 	fputs("</small></section>", to);
 	free(row);

@@ -61,10 +61,16 @@ static void print_account(FILE *to, const char *site, const char *name, const ch
 	/* CREATE DATABASE IF NOT EXISTS would wait for every table lock of the site. */
 	fprintf(to,
 		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
-		"SCHEMA_NAME = BINARY '%s') THEN CREATE DATABASE `%s`; END IF//\nDELIMITER ;\n"
-		"CREATE USER IF NOT EXISTS '%s' IDENTIFIED BY '%s';\n"
-		"ALTER USER '%s' IDENTIFIED BY '%s';\n",
-		name, name, name, password, name, password);
+		"SCHEMA_NAME = BINARY '%s') THEN CREATE DATABASE `%s`; END IF//\n",
+		name, name);
+	/* Each change is written to both disks, and nobody can log in meanwhile. */
+	fprintf(to,
+		"IF NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE Host = '%%' AND User = '%s' "
+		"AND "
+		"BINARY JSON_VALUE(Priv, '$.authentication_string') = PASSWORD('%s')) THEN "
+		"CREATE USER IF NOT EXISTS '%s' IDENTIFIED BY '%s'; "
+		"ALTER USER '%s' IDENTIFIED BY '%s'; END IF//\nDELIMITER ;\n",
+		name, password, name, password, name, password);
 	/* Only once: a site that is over its size limit has lost some privileges (limits.h). */
 	fprintf(to,
 		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM mysql.db WHERE User = '%s') THEN "

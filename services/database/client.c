@@ -12,15 +12,16 @@
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 
-int client_open(struct client *client, const char *socket)
+static int open_client(struct client *client, const char *option, const char *where,
+		       const char *user)
 {
 	char place[256];
 	const char *const argument[] = {
-		CLIENT,	   CLIENT_OPTIONS,	  place,	  "--user=root",
+		CLIENT,	   CLIENT_OPTIONS,	  place,	  "--user", user,
 		"--batch", "--skip-column-names", "--unbuffered", NULL};
 	int in[2] = {-1, -1}, out[2] = {-1, -1};
 
-	snprintf(place, sizeof(place), "--socket=%s", socket);
+	snprintf(place, sizeof(place), "--%s=%s", option, where);
 	if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 ||
 	    (client->pid = client_run(in[0], out[1], argument)) < 0) {
 		log_warn("start " CLIENT);
@@ -32,6 +33,16 @@ int client_open(struct client *client, const char *socket)
 	client->from = out[0];
 	client->to = fdopen(in[1], "w");
 	return client->to ? 0 : -1;
+}
+
+int client_open(struct client *client, const char *socket)
+{
+	return open_client(client, "socket", socket, "root");
+}
+
+int client_open_as(struct client *client, const char *host, const char *user)
+{
+	return open_client(client, "host", host, user);
 }
 
 void client_close(struct client *client)

@@ -25,6 +25,8 @@ struct client {
 
 /* -1 with a message printed. */
 int client_open(struct client *client, const char *socket);
+/* The same as a site's user, over the network. $MYSQL_PWD has the password. */
+int client_open_as(struct client *client, const char *host, const char *user);
 void client_close(struct client *client);
 
 /*

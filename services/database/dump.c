@@ -69,15 +69,8 @@ static pid_t start_dump(const char *database, const char *socket, struct broken_
 			int out)
 {
 	char place[OPTION_BYTES];
-	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP,
-								CLIENT_OPTIONS,
-								place,
-								"--user=root",
-								"--single-transaction",
-								"--quick",
-								"--routines",
-								"--events",
-								"--max-allowed-packet=256M"};
+	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP, CLIENT_OPTIONS, place,
+								"--user=root", DUMP_OPTIONS};
 	size_t count = 0;
 
 	if (find_broken_views(database, socket, views) < 0)

@@ -7,6 +7,8 @@
 
 #define DUMP_FOLDER ".database" /* in a site's directory */
 #define DUMP_SUFFIX ".sql.gz"
+#define DUMP_OPTIONS \
+	"--single-transaction", "--quick", "--routines", "--events", "--max-allowed-packet=256M"
 
 /* Writes SQL to a descriptor. -1 with a message printed. */
 int dump_print(const char *database, const char *socket, int fd);

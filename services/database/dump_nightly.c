@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+#include <sys/param.h>
 
 #include "services/database/client.h"
 #include "services/database/dump_folder.h"
@@ -28,11 +29,22 @@
 #define DESCRIPTORS   1024
 #define REASONS_SHOWN 3
 
+/* Of many sites, one is looked at in two seconds. */
+static uint64_t turn_ms(size_t sites)
+{
+	return sites > SITES_STANDING_MAX ? (sites - SITES_STANDING_MAX) * UINT64_C(2000) : 0;
+}
+
 void nightly_add(struct nightly *nightly, const char *site, const char *database)
 {
-	if (nightly->count < CLUSTER_SHARES_MAX)
-		nightly->site[nightly->count++] =
-			(struct nightly_site){.name = site, .database = database};
+	if (nightly->count < CLUSTER_SHARES_MAX) {
+		nightly->site[nightly->count] = (struct nightly_site){
+			.name = site,
+			.database = database,
+			.next_ms = turn_ms(nightly->count) ? loop_now_ms() + turn_ms(nightly->count)
+							   : 0};
+		nightly->count++;
+	}
 }
 
 static _Noreturn void dump(const struct nightly *nightly, const struct nightly_site *site,
@@ -127,7 +139,7 @@ static bool step(struct nightly *nightly)
 				next = site;
 		if (!next)
 			break;
-		next->next_ms = now_ms + CHECK_MS;
+		next->next_ms = now_ms + MAX(CHECK_MS, turn_ms(nightly->count));
 		if (dump_folder_is_due(nightly->data, next->name, now)) {
 			start(nightly, next, now_ms);
 			return true;

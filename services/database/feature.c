@@ -169,6 +169,7 @@ static const struct verb verbs[] = {
 
 static const struct worker workers[] = {
 	{"database", database_worker},
+	{"site-database", site_database_worker},
 	{0},
 };
 

@@ -33,5 +33,6 @@ static inline struct database_secrets *database_secrets(const struct key_values 
 
 int database_worker(int argc, char **argv);
 int cmd_database(int argc, char **argv);
+int site_database_worker(int argc, char **argv);
 
 #endif

@@ -22,8 +22,8 @@
 #include "services/database/feature.h"
 
 #define MIB	     (UINT64_C(1) << 20)
-#define WATCHED_MAX  1024 /* accounts are never removed */
-#define SESSIONS_MAX 4096 /* running events do not count for max-connections */
+#define WATCHED_MAX  (2 * CLUSTER_SHARES_MAX) /* accounts are never removed */
+#define SESSIONS_MAX 4096		      /* running events do not count for max-connections */
 
 /* Groups of privileges that a site can lose. */
 enum { MAY_GROW = 1, MAY_ALTER = 2, MAY_TEMPORARY = 4, MAY_ALL = 7 };
@@ -53,6 +53,7 @@ struct watched_site {
 	unsigned granted;		/* MAY_… */
 	uint32_t granted_connections, events;
 	uint64_t table_bytes, program_bytes, temporary_bytes;
+	bool rests; /* on all php nodes */
 	uint64_t scanned_ms, scan_took_ms;
 
 	/* Kept by limits_judge(). */

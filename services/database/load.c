@@ -32,6 +32,9 @@
 	"SELECT CONCAT_WS(' ', @@max_allowed_packet, (SELECT DEFAULT_COLLATION_NAME FROM " \
 	"information_schema.SCHEMATA WHERE SCHEMA_NAME = BINARY '%s'), @@datadir);\n"
 #define ASK_OVER_LIMIT "SELECT COUNT(*) FROM mysql.db WHERE User = '%s' AND Create_priv = 'N';\n"
+#define ASK_OWN_LIMIT                                                                           \
+	"SELECT COUNT(*) = 0 FROM information_schema.SCHEMA_PRIVILEGES WHERE PRIVILEGE_TYPE = " \
+	"'CREATE';\n"
 
 /* The head of a copy. A dump alone would leave what the failed load has added. */
 #define EMPTY_DATABASE                                                                           \
@@ -63,10 +66,15 @@ static int ask_server(struct load *load)
 	char line[1024], count[8] = "";
 	int at = 0;
 
-	if (client_open(&client, load->request->socket) < 0)
+	const char *host = load->request->host;
+	if ((host ? client_open_as(&client, host, load->request->database)
+		  : client_open(&client, load->request->socket)) < 0)
 		return -1;
 	fprintf(client.to, ASK_SERVER, load->request->database);
-	fprintf(client.to, ASK_OVER_LIMIT, load->request->database);
+	if (host)
+		fputs(ASK_OWN_LIMIT, client.to);
+	else
+		fprintf(client.to, ASK_OVER_LIMIT, load->request->database);
 	int answered = client_answer(&client, line, sizeof(line), -1, -1);
 	if (answered > 0)
 		answered = client_answer(&client, count, sizeof(count), -1, -1);
@@ -84,6 +92,8 @@ static int ask_server(struct load *load)
 	/* From /data/.database/files/ to /data: the agent, which runs this command on a node,
 	 * may only write in root's own directories. */
 	snprintf(load->copies, sizeof(load->copies), "%s/" COPIES, dirname(dirname(rest + at)));
+	if (host)
+		snprintf(load->copies, sizeof(load->copies), DUMP_FOLDER);
 	if (mkdir(load->copies, 0700) == 0 || errno == EEXIST)
 		return 0;
 	log_warn("create %s", load->copies);
@@ -215,7 +225,8 @@ static pid_t start_client(const struct load_request *request, int in, int messag
 		request->database,
 		NULL};
 
-	snprintf(place, sizeof(place), "--socket=%s", request->socket);
+	snprintf(place, sizeof(place), "--%s=%s", request->host ? "host" : "socket",
+		 request->host ? request->host : request->socket);
 	snprintf(user, sizeof(user), "--user=%s", request->database);
 	snprintf(password, sizeof(password), "MYSQL_PWD=%s", request->password);
 	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)argument,
@@ -223,15 +234,16 @@ static pid_t start_client(const struct load_request *request, int in, int messag
 						     .input = in,
 						     .errors = messages,
 						     .flags = SUBPROCESS_TIED,
-						     .prepare = confine});
+						     .prepare = request->host ? NULL : confine});
 }
 
 /* At the end of its input the client would run half a statement, perhaps one without its WHERE. */
 static void kill_client(int number)
 {
 	(void)number;
-	if (running_client > 0)
-		kill(running_client, SIGKILL);
+	// NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c): errno is safe to read
+	if (running_client > 0 && kill(running_client, SIGKILL) < 0 && errno == EPERM)
+		_exit(1); /* in a site's sandbox: the client is tied to this process */
 }
 
 /* `said`: the client's messages. */

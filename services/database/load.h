@@ -15,6 +15,7 @@
 
 struct load_request {
 	const char *socket, *site;
+	const char *host; /* in place of `socket`: the caller is the site, in its directory */
 	const char *database, *password; /* the user has the database's name */
 	const char *file;		 /* plain or gzip; NULL: standard input */
 	bool without_copy;		 /* skips step 2 */

@@ -34,9 +34,13 @@
 
 static struct watched_site *site_called(struct server_view *view, const char *name)
 {
-	for (size_t i = 0; i < view->site_count; i++)
-		if (*name && strcmp(view->site[i].name, name) == 0)
-			return &view->site[i];
+	static size_t last; /* accounts mostly come in the order of the sites */
+
+	for (size_t i = 0; *name && i < view->site_count; i++) {
+		last = (last + 1) % view->site_count;
+		if (strcmp(view->site[last].name, name) == 0)
+			return &view->site[last];
+	}
 	return NULL;
 }
 

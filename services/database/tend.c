@@ -19,10 +19,12 @@
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
+#include "src/site/visits.h"
 
 #define LOOK_MS	    10000
 #define PATIENCE_MS 20000 /* a server that takes longer for a look at itself serves nobody */
 #define TAKEOVER_MS 3000  /* in which the pages that wait for the server need the machine */
+#define UNSEEN	    20
 #define SHARE_MS    250
 #define LINE_BYTES  512
 
@@ -65,13 +67,34 @@ static bool is_told(int signals, int ms)
 	return poll(&wait, 1, ms) > 0;
 }
 
+/* Sets `rests` for the sites that need no look now. */
+static void plan_visits(const struct site_accounts *accounts, bool *rests)
+{
+	static struct worker_context context;
+	static struct visits visits;
+
+	if (accounts->count <= SITES_STANDING_MAX)
+		return;
+	if (!context.cluster)
+		worker_load(&context);
+	visits_plan(&visits, context.cluster, UNSEEN);
+	for (size_t i = 0; i < accounts->count; i++) {
+		const struct cluster_share *site =
+			cluster_find_share(context.cluster, accounts->site[i]);
+		rests[i] = site && !visits.due[site - context.cluster->share];
+	}
+}
+
 /* Again and again, for a site can delete the file. False: a share is not there yet. */
 static bool publish_names(const char *data, const struct site_accounts *accounts)
 {
-	static bool failed[CLUSTER_SHARES_MAX];
+	static bool failed[CLUSTER_SHARES_MAX], rests[CLUSTER_SHARES_MAX];
 	bool there = true;
 
+	plan_visits(accounts, rests);
 	for (size_t i = 0; accounts->portable && i < accounts->count; i++) {
+		if (rests[i] && !failed[i])
+			continue;
 		const bool fails = name_publish(data, accounts->site[i], accounts->name[i]) < 0;
 		if (fails && errno == ENOENT)
 			there = false;

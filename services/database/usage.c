@@ -102,6 +102,8 @@ static bool is_due(const struct server_view *view, const struct watched_site *si
 	for (size_t i = 0; i < view->session_count; i++)
 		if (view->session[i].site == site)
 			pause_ms = 0;
+	if (site->rests && pause_ms > 0 && site->events == 0)
+		return false;
 	return site->scanned_ms == 0 ||
 	       view->now_ms >= site->scanned_ms + MAX(pause_ms, PAUSE_TIMES * site->scan_took_ms);
 }

@@ -19,9 +19,12 @@
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
+#include "src/site/visits.h"
 
 #define IDLE_MS	    1000
 #define BUSY_MS	    200 /* between two looks while a site's statement runs */
+#define VISITS_MS   3000
+#define UNSEEN	    3
 #define ACCOUNTS_MS 10000
 #define TAKEOVER_MS 2000 /* in which the pages that wait for the server need the machine */
 
@@ -41,6 +44,9 @@ struct watcher {
 	const char *directory;
 	int signals;
 	struct client client;
+	const struct cluster *cluster;
+	struct visits visits;
+	uint64_t visits_ms;
 	struct server_view view;
 	uint64_t accounts_ms;		     /* when they were last read */
 	uint64_t ibtmp_bytes, program_bytes; /* at the last look */
@@ -123,11 +129,14 @@ static void publish(const struct server_view *view)
 	metrics_put("database_memory_bytes", view->memory_bytes);
 	for (const struct watched_site *site = view->site; site < view->site + view->site_count;
 	     site++) {
-		uint64_t connections = 0;
-		if (!site->share)
+		uint64_t connections = 0, running = 0;
+		if (!site->share || site->rests)
 			continue;
-		for (size_t i = 0; i < view->session_count; i++)
+		for (size_t i = 0; i < view->session_count; i++) {
 			connections += view->session[i].site == site;
+			running += view->session[i].site == site && view->session[i].running;
+		}
+		metrics_put_site("database_queries", site->share->name, running);
 		metrics_put_site("database_bytes", site->share->name, site->table_bytes);
 		metrics_put_site("database_connections", site->share->name, connections);
 	}
@@ -180,6 +189,20 @@ static int read_threads(struct watcher *w)
 	return survey_threads(&w->client, w->signals, view);
 }
 
+static void plan_visits(struct watcher *w)
+{
+	if (w->view.now_ms < w->visits_ms + VISITS_MS)
+		return;
+	w->visits_ms = w->view.now_ms;
+	visits_plan(&w->visits, w->cluster, UNSEEN);
+	for (size_t i = 0; i < w->view.site_count; i++) {
+		struct watched_site *site = &w->view.site[i];
+		/* One that has lost privileges must not get them back unmeasured. */
+		site->rests = site->share && site->granted == MAY_ALL &&
+			      !w->visits.due[site->share - w->cluster->share];
+	}
+}
+
 /* Returns as client_answer(). */
 static int look(struct watcher *w)
 {
@@ -200,6 +223,7 @@ static int look(struct watcher *w)
 	if (!w->has_allowances)
 		usage_load_allowances(w->directory, view);
 	w->has_allowances = true;
+	plan_visits(w);
 	usage_measure(w->directory, view);
 	w->ibtmp_bytes = usage_of_file(w->directory, "ibtmp1");
 	view->ibtmp_growth = growth(ibtmp_before, w->ibtmp_bytes);
@@ -251,6 +275,7 @@ static int load_sites(struct watcher *w)
 	struct statvfs disk;
 
 	worker_load(&context);
+	w->cluster = context.cluster;
 	if (statvfs(w->directory, &disk) < 0 || sysinfo(&machine) < 0) {
 		log_warn("measure %s and the memory", w->directory);
 		return -1;

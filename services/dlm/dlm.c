@@ -382,7 +382,7 @@ int dlm_worker(int argc, char **argv)
 		log_warnx("expected prepare, or no argument; found \"%s\"", argv[1]);
 		return 2;
 	}
-	worker_load(&dlm.context);
+	worker_load_only(&dlm.context, NULL);
 	if (prepares)
 		return kernel_prepare(dlm.context.cluster->name) < 0 ? 1 : 0;
 	fence_client_init(&dlm.fence, FENCE_CLIENT_LOCKS);

@@ -87,7 +87,7 @@ int data_health_worker(int argc, char **argv)
 		log_warnx("usage: data-health DIRECTORY");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	patient.directory = argv[1];
 	patient.peer = context.peer ? context.peer->name : "no other node";
 	for (;;) {

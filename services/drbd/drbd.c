@@ -193,7 +193,7 @@ static int up(void)
 	struct worker_context context;
 	char disk[PATH_MAX];
 
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (!context.self->disk) {
 		log_warnx("node %s has no `disk =` in cluster.conf", context.self->name);
 		return 1;
@@ -334,7 +334,7 @@ static int primary(void)
 	struct patience patience = {0};
 	int retries = 0;
 
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (!context.peer)
 		return promote_alone();
 	if (drbd_watch_open(&watch) < 0) {

@@ -544,7 +544,7 @@ int fence_worker(int argc, char **argv)
 		log_warnx("expected no argument, found \"%s\"", argv[1]);
 		return 2;
 	}
-	worker_load(&f.context);
+	worker_load_only(&f.context, NULL);
 	if (!f.context.peer) {
 		log_info("there is no other data node: nothing to decide");
 		return 69;

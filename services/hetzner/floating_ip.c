@@ -143,7 +143,7 @@ int floating_ip_worker(int argc, char **argv)
 		log_warnx("usage: floating-ip ADDRESS URL, with " HETZNER_TOKEN_VARIABLE " set");
 		return EXIT_USAGE;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	mover.api.url = argv[2];
 	mover.cluster = context.cluster;
 	mover.address = worker_address(&context, argv[1]);

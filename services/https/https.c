@@ -30,6 +30,7 @@
 #include "src/cli/client.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
+#include "services/lighttpd/feature.h"
 
 #define LOOK_MS	    3000
 #define PATIENCE_MS 5000 /* for the file server, before lighttpd starts without it */
@@ -47,6 +48,8 @@
 struct candidate {
 	uint8_t digest[DIGEST_BYTES];
 	enum trial trial;
+	ino_t inode; /* of the file that was copied */
+	bool here;
 };
 
 struct https {
@@ -147,6 +150,7 @@ static void raise_alarm(const struct https *https)
 static bool copy_all(struct https *https)
 {
 	const char *site[CLUSTER_SHARES_MAX];
+	ino_t inode[CLUSTER_SHARES_MAX];
 	size_t index[CLUSTER_SHARES_MAX], count = 0;
 	struct stat st;
 	bool changed = false;
@@ -155,9 +159,17 @@ static bool copy_all(struct https *https)
 	    (https->complete && memcmp(&st.st_mtim, &https->seen, sizeof(https->seen)) == 0))
 		return false;
 	https->seen = st.st_mtim;
-	https->complete = true;
+	https->complete =
+		sites_listed(https->context.cluster, AT_FDCWD, https->store, ".pem", inode) == 0;
 	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
+		/* A site that can rest need not have one. A new one is made while the old one exists. */
+		if (site_can_rest(&https->context.cluster->share[i]) &&
+		    (!inode[i] || inode[i] == https->candidate[i].inode))
+			continue;
 		const int staged = stage(https, i);
+		https->candidate[i].inode = staged < 0 ? 0 : inode[i];
+		if (staged > 0 && count % 64 == 63)
+			worker_extend(TRIAL_MS * 6);
 		https->complete &= staged >= 0;
 		index[count] = i;
 		site[count] = https->context.cluster->share[i].name;
@@ -171,7 +183,10 @@ static bool copy_all(struct https *https)
 			worker_extend(TRIAL_MS);
 		const enum trial trial = alone ? trial_run(https->place, &site[i], 1) : all;
 		https->candidate[index[i]].trial = trial;
-		changed |= install(https, site[i], trial);
+		if (install(https, site[i], trial))
+			changed = https->candidate[index[i]].here = true;
+		else
+			https->candidate[index[i]].inode = 0;
 	}
 	raise_alarm(https);
 	return changed;
@@ -327,18 +342,41 @@ static bool has_new_conf(struct https *https, bool reloaded)
 
 static void say(const struct https *https, bool untold)
 {
-	char path[PAIR_PATH_BYTES];
 	size_t count = 0;
 
-	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
-		snprintf(path, sizeof(path), "%s/%s.pem", https->place,
-			 https->context.cluster->share[i].name);
-		count += access(path, F_OK) == 0;
-	}
+	for (size_t i = 0; i < https->context.cluster->share_count; i++)
+		count += https->candidate[i].here;
 	worker_status("%zu of %zu sites have a certificate here%s%s", count,
 		      https->context.cluster->share_count,
 		      is_away(https) ? "; the file server does not answer" : "",
 		      untold ? "; new ones wait until downloads have ended" : "");
+}
+
+/* nginx needs a file for each site. `before` NULL: nothing is known yet. */
+static void take_sites(struct https *https, const struct cluster *before)
+{
+	static struct candidate old[CLUSTER_SHARES_MAX];
+	const struct cluster *cluster = https->context.cluster;
+	char path[PAIR_PATH_BYTES];
+
+	memcpy(old, https->candidate, sizeof(old));
+	https->complete = false;
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const char *name = cluster->share[i].name;
+		const struct cluster_share *was = before ? cluster_find_share(before, name) : NULL;
+		if (was) {
+			https->candidate[i] = old[was - before->share];
+			continue;
+		}
+		snprintf(path, sizeof(path), "%s/%s.conf", https->place, name);
+		https->candidate[i] = (struct candidate){.here = access(path, F_OK) == 0};
+	}
+	for (size_t i = 0; web_settings(cluster)->front && i < cluster->share_count; i++) {
+		snprintf(path, sizeof(path), "%s/%s.pem", https->place, cluster->share[i].name);
+		if (!https->candidate[i].here && symlink(".default.pem", path) < 0 &&
+		    errno != EEXIST)
+			log_warn("link %s", path);
+	}
 }
 
 /* Returns when told to stop. `changed`: the web server may not know all of them. */
@@ -348,11 +386,12 @@ static void follow(struct https *https, bool changed, int signals)
 	enum worker_order order = WORKER_NO_ORDER;
 
 	do {
-		if (order == WORKER_RELOAD && worker_reload(&https->context)) {
-			https->complete = false;
-			memset(https->candidate, 0, sizeof(https->candidate));
-		}
-		changed |= copy_all(https) && make_default(https) == 0;
+		const struct cluster *before = https->context.cluster;
+		if (order == WORKER_RELOAD && worker_reload(&https->context))
+			take_sites(https, before);
+		/* nginx reads a certificate when it needs it. */
+		changed |= copy_all(https) && make_default(https) == 0 &&
+			   !web_settings(https->context.cluster)->front;
 		changed |= has_new_conf(https, order == WORKER_RELOAD);
 		changed = changed && !tell_web_server(https);
 		https->settled = true;
@@ -390,6 +429,7 @@ int https_worker(int argc, char **argv)
 	const int signals = worker_signals();
 	if (signals < 0)
 		return 1;
+	take_sites(&https, NULL);
 	const bool changed = wait_for_store(&https, signals);
 	if (make_default(&https) < 0)
 		return 1;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <search.h>
 
 #include "src/clusterfile/sections.h"
 
@@ -11,52 +12,65 @@ static const struct web_settings top_defaults = {.balance = "least-connection"};
 static const struct web_site site_defaults = {
 	.root = "", .requests = 500, .login_limit = "30/300000"};
 
-struct host {
-	const char *name;
-	size_t share;
-};
-
-static int by_name(const void *a, const void *b)
+struct site_place web_site_place(const struct cluster_share *site)
 {
-	const struct host *one = a, *other = b;
-	int order = strcmp(one->name, other->name);
+	const bool rests = site_can_rest(site);
+	struct site_place place;
 
-	return order ? order : (one->share > other->share) - (one->share < other->share);
+	snprintf(place.mount, sizeof(place.mount), "%s%s", rests ? SITES_AT : "",
+		 rests ? site->address->name : site->name);
+	snprintf(place.path, sizeof(place.path), "%s%s%s", rests ? place.mount : "",
+		 rests ? "/" : "", site->name);
+	return place;
+}
+
+static void claim_host(struct parser *parser, struct hsearch_data *hosts,
+		       struct cluster_share *site, const char *host)
+{
+	ENTRY *found = NULL;
+
+	if (!hsearch_r((ENTRY){(char *)(uintptr_t)host, NULL}, ENTER, &found, hosts))
+		config_report_add(parser->report, parser->file, 0, "out of memory");
+	else if (found->data)
+		config_report_add(
+			parser->report, parser->file,
+			parser->entry_line[SECTION_SHARE][site - parser->cluster->share],
+			"site: found host name %s, as of site %s, expected each host name once",
+			host, (char *)found->data);
+	else
+		found->data = site->name;
 }
 
 /* Each host name is one site's. */
 static void check_names(struct parser *parser)
 {
-	const struct cluster *cluster = parser->cluster;
-	size_t count = 0, most = cluster->share_count;
+	struct cluster_share *const first = parser->cluster->share,
+				    *const end = first + parser->cluster->share_count;
+	struct hsearch_data hosts = {0};
+	char www[4 + SITE_HOST_MAX + 1] = "www.";
+	size_t most = 1;
 
-	for (size_t i = 0; i < cluster->share_count; i++)
-		most += web_site(&cluster->share[i])->names.count +
-			web_site(&cluster->share[i])->redirects.count / 2;
-	struct host *host = arena_alloc(parser->arena, (most + 1) * sizeof(*host));
-	if (!host) {
+	for (struct cluster_share *site = first; site < end; site++)
+		most += 1 + web_site(site)->names.count + web_site(site)->redirects.count / 2;
+	if (!hcreate_r(2 * most, &hosts)) {
 		config_report_add(parser->report, parser->file, 0, "out of memory");
 		return;
 	}
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		const struct cluster_share *entry = &cluster->share[i];
-		const struct web_site *web = web_site(entry);
-
-		host[count++] = (struct host){entry->host, i};
+	for (struct cluster_share *site = first; site < end; site++) {
+		const struct web_site *web = web_site(site);
+		claim_host(parser, &hosts, site, site->host);
 		for (size_t k = 0; k < web->names.count; k++)
-			host[count++] = (struct host){web->names.word[k], i};
+			claim_host(parser, &hosts, site, web->names.word[k]);
 		for (size_t k = 0; k < web->redirects.count; k += 2)
 			if (web->redirects.word[k][0] != '/')
-				host[count++] = (struct host){web->redirects.word[k], i};
+				claim_host(parser, &hosts, site, web->redirects.word[k]);
 	}
-	qsort(host, count, sizeof(*host), by_name);
-	for (size_t i = 1; i < count; i++)
-		if (strcmp(host[i].name, host[i - 1].name) == 0)
-			config_report_add(parser->report, parser->file,
-					  parser->entry_line[SECTION_SHARE][host[i].share],
-					  "site: found host name %s, as of site %s, expected each "
-					  "host name once",
-					  host[i].name, cluster->share[host[i - 1].share].name);
+	for (struct cluster_share *site = first; site < end; site++) {
+		memcpy(www + 4, site->host, strlen(site->host) + 1);
+		web_site(site)->www_taken =
+			hsearch_r((ENTRY){www, NULL}, FIND, &(ENTRY *){NULL}, &hosts);
+	}
+	hdestroy_r(&hosts);
 }
 
 static void resolve(struct parser *parser)
@@ -71,6 +85,8 @@ static void resolve(struct parser *parser)
 	}
 	web_site(cluster->certificates)->balance = web_settings(cluster)->balance;
 	web_site(cluster->ssh)->balance = web_settings(cluster)->balance;
+	web_settings(cluster)->front |=
+		cluster->idle_stop_ms || cluster_any_site(cluster, site_can_rest);
 	check_names(parser);
 }
 

@@ -13,6 +13,7 @@ extern const struct feature lighttpd_feature;
 
 struct web_settings {
 	const char *balance;  /* of sites that do not set it */
+	bool front;	      /* nginx is in front of lighttpd */
 	struct words proxies; /* addresses, maybe with a prefix length */
 };
 
@@ -37,6 +38,8 @@ struct web_site {
 	struct words rate_limits;	/* "REQUESTS/MILLISECONDS PATTERN" */
 	const char *login_limit;	/* "REQUESTS/MILLISECONDS"; NULL: none */
 	bool dashboard;			/* set by services/dashboard */
+	bool cached;			/* set by services/page-cache */
+	bool www_taken;			/* a site names www.HOST itself */
 	bool https_only;
 	uint32_t hsts_days; /* 0: not given */
 };
@@ -45,6 +48,13 @@ static inline struct web_site *web_site(const struct cluster_share *site)
 {
 	return feature_settings(&lighttpd_feature, KEYS_SITE, &site->settings);
 }
+
+/* Below /srv on a web node: the mount that has the site, and the site's directory. */
+struct site_place {
+	char mount[sizeof(SITES_AT) + NAME_BYTES], path[sizeof(SITES_AT) + NAME_BYTES + NAME_BYTES];
+};
+
+struct site_place web_site_place(const struct cluster_share *site);
 
 /* What to use instead of the key `header` for a header of that name; NULL: it is allowed. */
 const char *web_header_instead(const char *name, size_t length);

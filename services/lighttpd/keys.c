@@ -261,6 +261,9 @@ const struct key web_top_keys[] = {
 	 "address)",
 	 0, KIND_WORD, .at = AT(balance), .words = BALANCE_WORDS,
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"front-proxy", "`no`",
+	 "`yes` puts nginx in front of lighttpd; `idle-stop` and `page-cache` imply it", 0,
+	 KIND_BOOL, .at = AT(front), .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"trusted-proxy", "none",
 	 "addresses or networks of proxies whose X-Forwarded-For and X-Forwarded-Proto headers are "
 	 "trusted",

@@ -1,7 +1,7 @@
 /*
  * The sites' password files, for the web server:
  *
- *   supervisor worker passwords SHARES PLACE
+ *   supervisor worker passwords SHARES PLACE [ACCESS-LOGS]
  *
  * Copies each file that a `password` of cluster.conf names from its share, below SHARES, to PLACE,
  * in memory (site_password_file()). lighttpd reads it with each request, and must not wait for a
@@ -17,6 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <stdlib.h>
 
 #include "services/lighttpd/feature.h"
 #include "services/lighttpd/site.h"
@@ -27,12 +30,14 @@
 #include "src/worker/worker.h"
 
 #define LOOK_MS	   2000
+#define USED_S	   300
 #define TEXT_BYTES 65536
 #define DES_LENGTH 13 /* of crypt(3) as it was first: nothing tells it but that */
 
 struct passwords {
 	struct worker_context context;
-	const char *shares, *place;
+	const char *shares, *place, *logs;
+	bool copied[CLUSTER_SHARES_MAX];
 	bool fresh; /* this process has not looked yet: what is in PLACE may be old */
 };
 
@@ -95,30 +100,47 @@ static size_t copy(const struct passwords *passwords, const struct cluster_share
 
 	site_password_file(name, share, index);
 	snprintf(path, sizeof(path), "%s/%s", passwords->place, name);
+	struct stat st = {0};
+	fstatat(root, file + 1, &st, AT_SYMLINK_NOFOLLOW);
 	read_file(root, file, text);
 	const size_t count = take_lines(text, taken, &others);
-	if (small_file_read(AT_FDCWD, path, before, sizeof(before)) >= 0 &&
-	    strcmp(before, taken) == 0)
-		return count;
-	if (replace_file(AT_FDCWD, path, taken, strlen(taken),
-			 &(struct replace_options){.mode = 0600, .sync = true}) < 0)
-		log_warn("write %s", path);
-	else
+	if (small_file_read(AT_FDCWD, path, before, sizeof(before)) < 0 ||
+	    strcmp(before, taken) != 0) {
+		if (replace_file(AT_FDCWD, path, taken, strlen(taken),
+				 &(struct replace_options){.mode = 0600, .sync = true}) < 0) {
+			log_warn("write %s", path);
+			return count;
+		}
 		log_info("%s: %s has %zu passwords that count, %zu that do not", share->name, file,
 			 count, others);
+	}
+	utimensat(AT_FDCWD, path, (struct timespec[]){st.st_ctim, st.st_ctim},
+		  0); /* for served.lua.in */
 	return count;
 }
 
 /* share@ keeps this file while the share's server does not answer: who reads there would wait. */
 static bool is_away(int shares, const char *share)
 {
-	char sign[NAME_BYTES + 8];
+	char sign[NAME_MAX];
 
 	snprintf(sign, sizeof(sign), ".%s.away", share);
 	return faccessat(shares, sign, F_OK, 0) == 0;
 }
 
-static void copy_all(const struct passwords *passwords)
+/* Whether it had no request of late, and its files were copied before. */
+static bool rests(const struct passwords *passwords, const struct cluster_share *share)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	if (!site_can_rest(share) || !passwords->logs || !passwords->copied[share->id - 1])
+		return false;
+	snprintf(path, sizeof(path), "%s/%s", passwords->logs, share->name);
+	return stat(path, &st) < 0 || llabs(time(NULL) - st.st_mtime) > USED_S;
+}
+
+static void copy_all(struct passwords *passwords)
 {
 	const struct cluster *cluster = passwords->context.cluster;
 	const int shares = open(passwords->shares, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -126,12 +148,14 @@ static void copy_all(const struct passwords *passwords)
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
-		const bool away =
-			web_site(share)->passwords.count > 0 && is_away(shares, share->name);
-
-		if (web_site(share)->passwords.count == 0 || (away && !passwords->fresh))
+		if (web_site(share)->passwords.count == 0 || rests(passwords, share))
 			continue;
-		const int root = away ? -1 : served_open(shares, share->name, O_DIRECTORY);
+		const struct site_place place = web_site_place(share);
+		const bool away = is_away(shares, place.mount);
+		if (passwords->fresh ? site_can_rest(share) : away)
+			continue;
+		const int root = away ? -1 : served_open(shares, place.path, O_DIRECTORY);
+		passwords->copied[i] = root >= 0;
 		for (size_t k = 0; k < web_site(share)->passwords.count; k += 2, files++)
 			empty += copy(passwords, share, k, root) == 0;
 		if (root >= 0)
@@ -146,11 +170,12 @@ int passwords_worker(int argc, char **argv)
 {
 	static struct passwords passwords;
 
-	if (argc != 3) {
-		log_warnx("expected SHARES PLACE, two directories");
+	if (argc != 3 && argc != 4) {
+		log_warnx("expected SHARES PLACE [ACCESS-LOGS]");
 		return 2;
 	}
-	passwords = (struct passwords){.shares = argv[1], .place = argv[2], .fresh = true};
+	passwords = (struct passwords){
+		.shares = argv[1], .place = argv[2], .logs = argv[3], .fresh = true};
 	worker_load(&passwords.context);
 	for (;; poll(NULL, 0, LOOK_MS)) {
 		copy_all(&passwords);

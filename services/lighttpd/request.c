@@ -17,12 +17,17 @@ static char *value_of(char *line, const char *name)
 	return line + length + 1 + strspn(line + length + 1, " ");
 }
 
-/* "NAME PORT" */
-static bool read_site(struct request *request, const char *value)
+/* "NAME PORT [STORE]" */
+static bool read_site(struct request *request, char *value)
 {
 	const size_t length = strspn(value, ALPHANUMERIC ".-");
+	char *store = strstr(value, " .");
 	int64_t port;
 
+	if (store) {
+		*store++ = '\0';
+		snprintf(request->store, sizeof(request->store), "%s", store);
+	}
 	if (length == 0 || length >= NAME_BYTES || value[0] == '.' || value[length] != ' ' ||
 	    !number_in(value + length + 1, 1, UINT16_MAX, &port))
 		return false;

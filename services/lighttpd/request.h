@@ -14,8 +14,9 @@ struct request {
 	/* The head without its last, empty line, and without the headers about the body's length. */
 	char head[REQUEST_HEAD_BYTES];
 	size_t head_bytes;
-	char site[NAME_BYTES]; /* from the header Site-Spool, which served.lua sets */
-	uint16_t port;	       /* of the site's PHP workers, likewise */
+	char site[NAME_BYTES];	    /* from the header Site-Spool, which served.lua sets */
+	char store[2 * NAME_BYTES]; /* the mount that has the site; "": its own */
+	uint16_t port;		    /* of the site's PHP workers, likewise */
 	bool chunked, ended;
 	uint64_t left; /* of the present chunk, or of a body with a length */
 };

@@ -25,7 +25,29 @@ static void put_each(FILE *out, const char *key, const struct words *values, siz
 		put_rule(out, key, values->word[i]);
 }
 
-char *site_rules(struct arena *arena, const struct cluster_share *site)
+/* For behind.lua.in. */
+static void put_behind(FILE *out, const struct cluster_share *site)
+{
+	const struct web_site *web = web_site(site);
+
+	put_rule(out, "balance", web->balance);
+	put_each(out, "redirect", &web->redirects, 1);
+	put_each(out, "header", &web->headers, 1);
+	if (web->https_only)
+		put_rule(out, "https", "");
+	if (web->hsts_days)
+		fprintf(out, " hsts=%u", web->hsts_days * 86400);
+	if (web->cache_ms)
+		fprintf(out, " cache=%u", web->cache_ms / 1000);
+	if (web->cached)
+		put_rule(out, "cached", "");
+	if (site_can_rest(site))
+		put_rule(out, "store", web_site_place(site).mount);
+	for (size_t i = 1; site_can_rest(site) && i < web->passwords.count; i += 2)
+		put_rule(out, "password-file", web->passwords.word[i]);
+}
+
+char *site_rules(struct arena *arena, const struct cluster_share *site, bool behind)
 {
 	char *text = NULL;
 	size_t size = 0;
@@ -50,6 +72,8 @@ char *site_rules(struct arena *arena, const struct cluster_share *site)
 	put_each(out, "no-php", &web_site(site)->no_php, 1);
 	put_each(out, "password", &web_site(site)->passwords, 2);
 	put_each(out, "front-controller", &web_site(site)->front_controllers, 1);
+	if (behind)
+		put_behind(out, site);
 	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;
 	free(text);
 	return copy;

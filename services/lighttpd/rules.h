@@ -18,6 +18,6 @@
 #include "src/site/site.h"
 
 /* NULL: out of memory. */
-char *site_rules(struct arena *arena, const struct cluster_share *site);
+char *site_rules(struct arena *arena, const struct cluster_share *site, bool behind);
 
 #endif

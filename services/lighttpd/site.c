@@ -25,28 +25,6 @@ static bool falls_under(const char *wildcard, const char *host)
 	return dot && dot > host && strcmp(dot, wildcard + 1) == 0;
 }
 
-static bool has_name(const struct cluster_share *share, const char *host)
-{
-	if (strcmp(share->host, host) == 0)
-		return true;
-	for (size_t i = 0; i < web_site(share)->names.count; i++)
-		if (strcmp(web_site(share)->names.word[i], host) == 0)
-			return true;
-	for (size_t i = 0; i < web_site(share)->redirects.count; i += 2)
-		if (strcmp(web_site(share)->redirects.word[i], host) == 0)
-			return true;
-	return false;
-}
-
-/* Whether a share says itself that it has that name. */
-static bool is_taken(const struct cluster *cluster, const char *host)
-{
-	for (size_t i = 0; i < cluster->share_count; i++)
-		if (has_name(&cluster->share[i], host))
-			return true;
-	return false;
-}
-
 static void except(FILE *out, const char *wildcard, const char *host)
 {
 	if (host[0] != '*' && falls_under(wildcard, host))
@@ -75,14 +53,13 @@ static void put_wildcard(FILE *out, const struct cluster *cluster,
 	fprintf(out, "[^.:]+\\Q%s\\E", wildcard + 1);
 }
 
-bool site_names(struct arena *arena, const struct cluster *cluster,
-		const struct cluster_share *share, struct words *out)
+bool site_names(struct arena *arena, const struct cluster_share *share, struct words *out)
 {
 	char *www = arena_printf(arena, "www.%s", share->host);
 	bool good = www &&
 		    words_add(arena, out, arena_strndup(arena, share->host, strlen(share->host)));
 
-	if (good && !is_taken(cluster, www))
+	if (good && !web_site(share)->www_taken)
 		good = words_add(arena, out, www);
 	for (size_t i = 0; good && i < web_site(share)->names.count; i++)
 		good = words_add(arena, out, web_site(share)->names.word[i]);
@@ -101,7 +78,7 @@ char *site_hosts(struct arena *arena, const struct cluster *cluster,
 
 	if (share == &cluster->share[0])
 		return arena_strndup(arena, ".*", 2);
-	FILE *out = site_names(arena, cluster, share, &names) ? open_memstream(&text, &size) : NULL;
+	FILE *out = site_names(arena, share, &names) ? open_memstream(&text, &size) : NULL;
 	if (!out)
 		return NULL;
 	for (size_t i = 0; i < names.count; i++) {

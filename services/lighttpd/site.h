@@ -19,8 +19,7 @@
  * another site has it, those of `names`, wildcards too, and those that lead to another host. False:
  * out of memory.
  */
-bool site_names(struct arena *arena, const struct cluster *cluster,
-		const struct cluster_share *share, struct words *out);
+bool site_names(struct arena *arena, const struct cluster_share *share, struct words *out);
 
 /*
  * A regular expression for the host names of a site, to stand between "^(?:" and ")(?::|$)". A name

@@ -104,7 +104,8 @@ static int open_stored(const struct spool *spool)
 	char path[PATH_MAX];
 	struct stat st;
 
-	snprintf(path, sizeof(path), "%s/.uploads/%s", spool->root, spool->token);
+	snprintf(path, sizeof(path), "%s/%s/%s/.uploads/%s", spool->sites, spool->request.store,
+		 spool->request.site, spool->token);
 	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 	    (uint64_t)st.st_size == spool->bytes)

@@ -115,7 +115,7 @@ static bool read_no_php(struct expansion *e)
 
 static bool read_rules(struct expansion *e)
 {
-	return variable_add(e, site_rules(e->arena, e->site));
+	return variable_add(e, site_rules(e->arena, e->site, web_settings(e->cluster)->front));
 }
 
 static bool read_cache(struct expansion *e)

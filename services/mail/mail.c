@@ -33,10 +33,12 @@
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
+#include "src/site/visits.h"
 
 #define TURNS_MAX    8	   /* at a time; each has one connection to the relay */
 #define PASS_MS	     5000  /* between two looks for changed queues */
 #define RESCAN_MS    60000 /* of a queue that has not changed, while messages wait */
+#define UNSEEN	     10	   /* resting sites in each pass after a start or a takeover */
 #define PAUSE_MIN_MS 10000
 #define SETTLED_S    2 /* a younger time of a folder may stay the same at its next change */
 
@@ -60,6 +62,8 @@ struct mailer {
 	int root, signals;
 	uint64_t started_ms;
 	struct site site[CLUSTER_SHARES_MAX];
+	struct visits visits;
+	unsigned served; /* a bit for each address */
 	size_t next, running;
 	unsigned long taken, refused;
 	bool no_relay; /* by the latest attempt of any site */
@@ -212,12 +216,25 @@ static void finish_turn(struct mailer *mailer, struct site *site)
 		site->due_ms = report->more && progress ? now_ms : now_ms + RESCAN_MS;
 }
 
+static void plan_visits(struct mailer *mailer)
+{
+	unsigned served = 0;
+
+	for (size_t i = 0; i < mailer->cluster->address_count; i++)
+		served |= (unsigned)serving_is(mailer->cluster->address[i].name, NULL) << i;
+	if (served & ~mailer->served)
+		mailer->visits = (struct visits){0};
+	mailer->served = served;
+	visits_plan(&mailer->visits, mailer->cluster, UNSEEN);
+}
+
 static void find_changed_queues(struct mailer *mailer)
 {
+	plan_visits(mailer);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
 		struct site *site = &mailer->site[i];
 		struct stat st;
-		if (site->pid > 0)
+		if (site->pid > 0 || (!mailer->visits.due[i] && site->last.waiting == 0))
 			continue;
 		const int folder = open_queue(mailer, site, &st);
 		if (folder < 0) {
@@ -277,8 +294,9 @@ static void publish(const struct mailer *mailer)
 	metrics_put("mail_sent_total", mailer->taken);
 	metrics_put("mail_refused_total", mailer->refused);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
-		metrics_put_site("mail_waiting", mailer->site[i].config->name,
-				 mailer->site[i].last.waiting);
+		if (mailer->visits.due[i] || mailer->site[i].last.waiting > 0)
+			metrics_put_site("mail_waiting", mailer->site[i].config->name,
+					 mailer->site[i].last.waiting);
 	metrics_publish();
 }
 
@@ -287,18 +305,21 @@ static void publish(const struct mailer *mailer)
 /* Until a turn ends, or that time. False: the service is to stop. */
 static bool await_turns(struct mailer *mailer, uint64_t until_ms)
 {
-	const size_t count = mailer->cluster->share_count;
 	const uint64_t now_ms = loop_now_ms();
-	struct pollfd wait[CLUSTER_SHARES_MAX + 1];
+	struct pollfd wait[TURNS_MAX + 1];
+	struct site *running[TURNS_MAX];
+	size_t count = 0;
 
-	for (size_t i = 0; i < count; i++)
-		wait[i] =
-			(struct pollfd){mailer->site[i].pid ? mailer->site[i].pipe : -1, POLLIN, 0};
+	for (size_t i = 0; i < mailer->cluster->share_count && count < TURNS_MAX; i++)
+		if (mailer->site[i].pid) {
+			running[count] = &mailer->site[i];
+			wait[count++] = (struct pollfd){mailer->site[i].pipe, POLLIN, 0};
+		}
 	wait[count] = (struct pollfd){mailer->signals, POLLIN, 0};
 	poll(wait, count + 1, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
 	for (size_t i = 0; i < count; i++)
 		if (wait[i].revents)
-			finish_turn(mailer, &mailer->site[i]);
+			finish_turn(mailer, running[i]);
 	return worker_order(mailer->signals) != WORKER_STOP;
 }
 

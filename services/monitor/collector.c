@@ -102,7 +102,7 @@ int collector_worker(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	worker_load(&collector.context);
+	worker_load_only(&collector.context, NULL);
 	const size_t count = collector.context.cluster->node_count;
 	wait[LISTENER] = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
 	wait[SIGNALS] = (struct pollfd){.fd = worker_stop_signals(), .events = POLLIN};

@@ -60,7 +60,7 @@ int history_worker(int argc, char **argv)
 		log_warnx("expected DIRECTORY");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	const int signals = worker_stop_signals();
 	/* The service file cannot name a directory that does not exist yet. */
 	const struct landlock_rule rules[] = {{argv[1], LANDLOCK_WRITE}, {"/run", LANDLOCK_WRITE}};

@@ -19,11 +19,10 @@
 
 #include "services/monitor/text.h"
 #include "services/monitor/view.h"
+#include "src/site/visits.h"
 
 #define REPORT_PORT	 499 /* no site's or operator's port can be below 1024 */
-#define REPORT_BYTES	 (256 << 10)
 #define REPORT_REPEAT_MS 10000
-#define REPORTS		 "/run/collector" /* NODE, and NODE~before of its previous boot */
 
 struct report {
 	const char *text; /* "": none */

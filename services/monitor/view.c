@@ -9,7 +9,7 @@
 #include "src/cli/client.h"
 
 #define ASK_MS		5000
-#define PUBLISHED_BYTES (128 << 10)
+#define PUBLISHED_BYTES (4 << 20)
 #define FAILURES	3
 
 #define APPEND(view, vector, count)                                                               \

@@ -131,7 +131,7 @@ int cards_worker(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (netlink_open(&netlink, 0) < 0)
 		fatal("netlink socket");
 	const struct network_node *node = network_node(context.cluster, context.self);

@@ -222,7 +222,7 @@ int tunnel_worker(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	worker_load(&tunnel.context);
+	worker_load_only(&tunnel.context, NULL);
 	worker_status("waiting for a route to the other nodes");
 	while ((tunnel.mtu = route_mtu(&tunnel.context)) == 0)
 		poll(NULL, 0, FIRST_ROUNDS_MS);

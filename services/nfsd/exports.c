@@ -42,13 +42,18 @@ uint32_t exports_share_id(const char *share_name)
 
 const struct cluster_share *exports_id_clash(const struct cluster *cluster)
 {
+	uint32_t earlier[CLUSTER_SHARES_MAX];
+	bool alike[16384] = {false}; /* spares most sites the search */
+
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const uint32_t id = exports_share_id(cluster->share[i].name);
+		earlier[i] = id;
 		if (id == exports_share_id(CERTIFICATES) || id == exports_share_id(SSH_KEYS))
 			return &cluster->share[i];
-		for (size_t j = 0; j < i; j++)
-			if (id == exports_share_id(cluster->share[j].name))
+		for (size_t j = 0; alike[id % sizeof(alike)] && j < i; j++)
+			if (id == earlier[j])
 				return &cluster->share[i];
+		alike[id % sizeof(alike)] = true;
 	}
 	return NULL;
 }

@@ -483,7 +483,7 @@ int nfs_clients_worker(int argc, char **argv)
 		log_warnx("usage: nfs-clients ADDRESS-NAME [DATA]");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (worker_address(&context, argv[1]) == NULL)
 		return 2;
 	server.file = server.pipe = server.members = -1;

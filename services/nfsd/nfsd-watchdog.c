@@ -68,7 +68,7 @@ static unsigned limit_in_samples(uint32_t limit_ms)
 	struct worker_context context;
 	const unsigned samples = limit_ms / SAMPLE_MS;
 
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	return context.peer && context.self->id > context.peer->id ? samples + samples / 2
 								   : samples;
 }

@@ -151,7 +151,7 @@ int serve_worker(int argc, char **argv)
 		log_warnx("usage: serve ADDRESS-NAME");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	const struct cluster_address *wanted = worker_address(&context, argv[1]);
 	if (wanted == NULL)
 		return 2;

@@ -99,7 +99,8 @@ static bool look(struct shares *shares, const struct cluster_share *share)
 	}
 	if (shares->changed)
 		tell(shares, share->name, false);
-	return share->address != shares->exports->address || sign(shares, share);
+	return site_can_rest(share) || share->address != shares->exports->address ||
+	       sign(shares, share);
 }
 
 bool shares_look(struct shares *shares)
@@ -109,7 +110,10 @@ bool shares_look(struct shares *shares)
 	bool all = true;
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
-		if (!shares->seen[i] &&
+		/* Of a site that can rest, the kernel is only told when it is added. */
+		const bool rests = site_can_rest(&cluster->share[i]);
+		shares->seen[i] |= rests && !shares->changed;
+		if (!shares->seen[i] && (all || !rests) &&
 		    cluster_share_is_at(&cluster->share[i], shares->exports->address))
 			shares->seen[i] = look(shares, &cluster->share[i]);
 		all &= shares->seen[i] ||
@@ -143,7 +147,9 @@ void shares_change(struct shares *shares, const struct exports *before)
 	memcpy(seen, shares->seen, sizeof(seen));
 	for (size_t i = 0; i < shares->exports->cluster->share_count; i++) {
 		const int old = find(before, shares->exports->cluster->share[i].name);
-		shares->seen[i] = old >= 0 && seen[old];
+		shares->seen[i] =
+			old >= 0 && (seen[old] || (!shares->changed &&
+						   site_can_rest(&before->cluster->share[old])));
 	}
 	shares->changed = true;
 	for (size_t i = 0; i < before->cluster->share_count; i++) {

@@ -168,6 +168,6 @@ int network_worker(int argc, char **argv)
 		log_warnx("usage: network up|down [INTERFACE]");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	return argv[1][0] == 'u' ? up(&context, interface) : down(context.self, interface);
 }

@@ -96,7 +96,7 @@ static int format(void)
 	struct worker_context context;
 	int64_t size_bytes = 0;
 
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	if (strlen(context.cluster->name) > CLUSTER_NAME_MAX) {
 		log_warnx("cluster name \"%s\": OCFS2 takes at most %d letters",
 			  context.cluster->name, CLUSTER_NAME_MAX);
@@ -183,7 +183,7 @@ static bool is_in_use(void)
 	struct worker_context context;
 	struct drbd_watch watch;
 
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	const int fd = open(DRBD_DEVICE, O_RDWR | O_EXCL | O_CLOEXEC);
 	if (fd < 0) {
 		log_warn("open " DRBD_DEVICE " for this alone (is it mounted? supervisor stop "

@@ -26,6 +26,7 @@ static const struct rule {
 	 "lease fence timers quota database certificate config host-key version machine", "", ""},
 	{OPERATOR_READ, "site backup", "list", ""},
 	{OPERATOR_OPERATE, "backup", "now", ""},
+	{OPERATOR_OPERATE, "cache", "purge", ""},
 	{OPERATOR_OPERATE, "notify", "test", ""},
 	{OPERATOR_OPERATE, "start stop restart reload kill drain undrain", ANY,
 	 "--force --no-wait"},

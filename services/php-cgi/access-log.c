@@ -32,37 +32,16 @@
 #include "src/base/socket.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
-#include "services/php-cgi/traffic.h"
+#include "services/php-cgi/access-log.h"
 #include "src/worker/metrics.h"
 
-#define EVERY	      "--every="
-#define EVERY_S	      30
-#define LOOK_MS	      5000
-#define RETRY_MS      10000
-#define PATIENCE_S    10
-#define AT_ONCE	      (256 * 1024)
-#define BACKLOG_MAX   (4 * 1024 * 1024) /* while nobody takes it */
-#define ADDRESSES_MAX 128
-
-struct access_log {
-	const char *path, *site, *root, *script;
-	int fd;
-	uint16_t port;
-	struct in_addr address[ADDRESSES_MAX];
-	size_t addresses;
-	uint32_t every_ms;
-	off_t shown; /* our own log has the lines up to here */
-	struct traffic traffic;
-	const char *alarm;
-};
-
-/* Whole lines of the file. */
-struct portion {
-	const char *lines;
-	size_t bytes;
-	off_t end;
-	bool full; /* no more would go with them */
-};
+#define EVERY	    "--every="
+#define EVERY_S	    30
+#define LOOK_MS	    5000
+#define RETRY_MS    10000
+#define PATIENCE_S  10
+#define AT_ONCE	    (256 * 1024)
+#define BACKLOG_MAX (4 * 1024 * 1024) /* while nobody takes it */
 
 static void forget(const struct access_log *log, off_t end)
 {
@@ -91,8 +70,7 @@ static struct portion read_portion(const struct access_log *log, off_t from, off
 		.full = n == AT_ONCE};
 }
 
-/* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
-static struct portion look(struct access_log *log)
+struct portion access_log_look(struct access_log *log)
 {
 	off_t data = lseek(log->fd, 0, SEEK_DATA);
 	struct stat st;
@@ -126,7 +104,8 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 					  .body_bytes = portion->bytes};
 
 	for (size_t i = 0; i < log->addresses; i++) {
-		int fd = socket_connect_tcp(log->address[i], log->port, PATIENCE_S);
+		int fd = socket_connect_tcp(log->address[(log->first + i) % log->addresses],
+					    log->port, PATIENCE_S);
 		if (fd < 0)
 			continue;
 		const int status =
@@ -154,14 +133,11 @@ static bool wait_for(int signals, int changes, int ms)
 	return wait[0].revents != 0;
 }
 
-/* Returns whether there is an alarm. */
-static bool publish(struct access_log *log)
+const char *access_log_alarm(const struct access_log *log)
 {
 	static char errors[256];
 	const char *alarm = full_alarm(log->path, log->site);
 
-	traffic_print(&log->traffic, log->site, metrics_begin());
-	metrics_publish();
 	if (!alarm && traffic_only_errors(&log->traffic, time(NULL))) {
 		snprintf(errors, sizeof(errors),
 			 "errors: the pages of %s give only errors; see `log php-cgi@%s` on a php "
@@ -169,6 +145,16 @@ static bool publish(struct access_log *log)
 			 log->site, log->site);
 		alarm = errors;
 	}
+	return alarm;
+}
+
+/* Returns whether there is an alarm. */
+static bool publish(struct access_log *log)
+{
+	const char *alarm = access_log_alarm(log);
+
+	traffic_print(&log->traffic, log->site, metrics_begin());
+	metrics_publish();
 	if (alarm != log->alarm)
 		worker_alarm(alarm ? alarm : "", false);
 	return (log->alarm = alarm);
@@ -180,7 +166,7 @@ static void follow(struct access_log *log, int signals, int changes)
 	uint64_t due_ms = 0;
 
 	for (bool stop = false; !stop;) {
-		const struct portion oldest = look(log);
+		const struct portion oldest = access_log_look(log);
 		const uint64_t now_ms = loop_now_ms();
 		const int rest_ms = publish(log) ? LOOK_MS : -1;
 
@@ -196,46 +182,63 @@ static void follow(struct access_log *log, int signals, int changes)
 	}
 }
 
-static void pass_on_the_rest(struct access_log *log)
+void access_log_pass_on_shown(const struct access_log *log)
 {
 	struct portion oldest;
 
 	do
-		oldest = look(log);
+		oldest = read_portion(log, lseek(log->fd, 0, SEEK_DATA), log->shown, NULL);
 	while (oldest.bytes > 0 && pass_on(log, &oldest) && oldest.full);
+}
+
+char **access_log_arguments(struct access_log *log, int argc, char **argv, int count)
+{
+	const bool given = argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0;
+	int64_t every_s = EVERY_S;
+
+	if (given && !number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s))
+		return NULL;
+	argc -= 1 + given;
+	argv += 1 + given;
+	if (argc <= count || argc - count > ADDRESSES_MAX)
+		return NULL;
+	log->script = argv[2];
+	log->every_ms = (uint32_t)every_s * 1000;
+	for (int i = count; i < argc; i++)
+		if (inet_pton(AF_INET, argv[i], &log->address[log->addresses++]) != 1) {
+			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
+			return NULL;
+		}
+	return argv;
+}
+
+bool access_log_open(struct access_log *log, const char *path, const char *root)
+{
+	log->path = path;
+	log->site = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+	log->root = root;
+	log->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+	if (log->fd < 0)
+		log_warn("open %s", path);
+	return log->fd >= 0;
 }
 
 int access_log_worker(int argc, char **argv)
 {
 	static struct access_log log;
-	int64_t every_s = EVERY_S, port;
-	bool understood = true;
+	int64_t port;
 
-	if (argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0) {
-		understood = number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s);
-		argc--;
-		argv++;
-	}
-	if (!understood || argc < 6 || argc - 5 > ADDRESSES_MAX ||
-	    !number_in(argv[4], 1, UINT16_MAX, &port)) {
+	argv = access_log_arguments(&log, argc, argv, 4);
+	if (!argv || !number_in(argv[3], 1, UINT16_MAX, &port)) {
 		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
 		return 2;
 	}
-	const char *path = log.path = argv[1];
-	log.site = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
-	log.root = argv[2];
-	log.script = argv[3];
 	log.port = (uint16_t)port;
-	log.every_ms = (uint32_t)every_s * 1000;
-	for (int i = 5; i < argc; i++)
-		if (inet_pton(AF_INET, argv[i], &log.address[log.addresses++]) != 1) {
-			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
-			return 2;
-		}
-	log.fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+	if (!access_log_open(&log, argv[0], argv[1]))
+		return 1;
 	const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (log.fd < 0 || changes < 0 || inotify_add_watch(changes, path, IN_MODIFY) < 0) {
-		log_warn("open %s", path);
+	if (changes < 0 || inotify_add_watch(changes, log.path, IN_MODIFY) < 0) {
+		log_warn("watch %s", log.path);
 		return 1;
 	}
 	const int signals = worker_stop_signals();
@@ -243,6 +246,7 @@ int access_log_worker(int argc, char **argv)
 		return 1;
 	worker_ready();
 	follow(&log, signals, changes);
-	pass_on_the_rest(&log);
+	access_log_look(&log);
+	access_log_pass_on_shown(&log);
 	return 0;
 }

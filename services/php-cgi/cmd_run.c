@@ -9,7 +9,7 @@
 #include "services/ssh/handover.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
-#include "src/base/socket.h"
+#include "src/site/wake.h"
 #include "src/cli/options.h"
 #include "src/cli/verbs.h"
 
@@ -37,7 +37,7 @@ int cmd_run(int argc, char **argv)
 	if (options.json)
 		return usage_error(argv[0], "found --json, but the output is the script's own");
 	snprintf(path, sizeof(path), DOOR_PHP_SOCKETS "%s", site);
-	const int fd = socket_connect(path);
+	const int fd = wake_and_connect(site, path);
 	if (fd < 0) {
 		log_warn("expected a php node that serves the site %s: %s", site, path);
 		return EXIT_NO;

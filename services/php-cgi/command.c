@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <string.h>
 
 #include "services/php-cgi/feature.h"
 #include "services/php-cgi/task_ini.h"
@@ -36,6 +37,20 @@ static int wait_for_end(pid_t pid, int connection, const struct handover *client
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
+/* `database dump|load`. It is found by its name, because that feature includes this one. */
+static pid_t start_database(char **word, size_t count, const struct handover *client)
+{
+	const pid_t pid = subprocess_fork(SUBPROCESS_TIED | SUBPROCESS_UNBLOCK);
+
+	if (pid != 0)
+		return pid;
+	for (int fd = 0; fd < 3; fd++)
+		dup2(client->standard[fd], fd);
+	signal(SIGCHLD, SIG_DFL);
+	log_init("database");
+	_exit(feature_worker("site-database")->run((int)count, word));
+}
+
 static int run(char *const *php, int connection, struct handover *client)
 {
 	static struct arena arena;
@@ -51,13 +66,15 @@ static int run(char *const *php, int connection, struct handover *client)
 	if (!good)
 		return refuse(client, "too many arguments");
 	/* Further arguments may be passwords. */
-	log_info("%s: php %.100s", client->address, count > 1 ? word[1] : "");
-	const pid_t pid = subprocess_start(
-		&(struct subprocess){.argv = argument.word,
-				     .input = client->standard[0],
-				     .output = client->standard[1],
-				     .errors = client->standard[2],
-				     .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK});
+	log_info("%s: %.20s %.100s", client->address, word[0], count > 1 ? word[1] : "");
+	const pid_t pid = strcmp(word[0], "database") == 0
+				  ? start_database(word, count, client)
+				  : subprocess_start(&(struct subprocess){
+					    .argv = argument.word,
+					    .input = client->standard[0],
+					    .output = client->standard[1],
+					    .errors = client->standard[2],
+					    .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK});
 	return pid < 0 ? refuse(client, "the site has too many processes")
 		       : wait_for_end(pid, connection, client);
 }

@@ -25,9 +25,8 @@
 #include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 
-#define CATCH_UP_S 3600
-#define LOOK_MS	   1000 /* for the end of a task */
-#define TURN_MS	   5000 /* tries to have the turn, and looks whether it is still ours */
+#define LOOK_MS 1000 /* for the end of a task */
+#define TURN_MS 5000 /* tries to have the turn, and looks whether it is still ours */
 
 struct task {
 	const char *text;
@@ -100,16 +99,6 @@ static size_t look_for_ends(const struct site *site)
 	return running;
 }
 
-static bool was_due(const struct cron *cron, time_t after, time_t until)
-{
-	for (time_t minute = after + 60; minute <= until; minute += 60) {
-		struct tm at;
-		if (cron_is_due(cron, gmtime_r(&minute, &at)))
-			return true;
-	}
-	return false;
-}
-
 /* False: the turn is lost. */
 static bool begin_due(struct site *site, time_t now)
 {
@@ -120,19 +109,19 @@ static bool begin_due(struct site *site, time_t now)
 	if (now < CLOCK_SET_S)
 		return true;
 	/* The first time; or one whose clock was wrong wrote it. */
-	if (after == 0 || after > minute + CATCH_UP_S)
+	if (after == 0 || after > minute + CRON_CATCH_UP_S)
 		return turn_begin(&site->turn, minute);
-	if (after < minute - CATCH_UP_S)
-		after = minute - CATCH_UP_S;
+	if (after < minute - CRON_CATCH_UP_S)
+		after = minute - CRON_CATCH_UP_S;
 	for (size_t i = 0; i < site->count && !any; i++)
-		any = was_due(&site->task[i].cron, after, minute);
+		any = cron_was_due(&site->task[i].cron, after, minute);
 	if (!any)
 		return true;
 	/* First the word, then the deed: whoever is next begins none of them a second time. */
 	if (!turn_begin(&site->turn, minute))
 		return false;
 	for (size_t i = 0; i < site->count; i++)
-		if (was_due(&site->task[i].cron, after, minute))
+		if (cron_was_due(&site->task[i].cron, after, minute))
 			begin(site, &site->task[i], now);
 	return true;
 }

@@ -200,3 +200,13 @@ bool cron_runs_php(const struct cron *cron)
 
 	return strncmp(name, CRON_PHP, 3) == 0 && name[3 + strspn(name + 3, "0123456789.")] == '\0';
 }
+
+bool cron_was_due(const struct cron *cron, time_t after, time_t until)
+{
+	for (time_t minute = after + 60; minute <= until; minute += 60) {
+		struct tm at;
+		if (cron_is_due(cron, gmtime_r(&minute, &at)))
+			return true;
+	}
+	return false;
+}

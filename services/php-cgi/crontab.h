@@ -11,7 +11,8 @@
 
 #include "src/syntax/lines.h"
 
-#define CRON_PHP "php" /* the word that stands for the site's PHP, in whatever directory */
+#define CRON_CATCH_UP_S 3600
+#define CRON_PHP	"php" /* the word that stands for the site's PHP, in whatever directory */
 
 struct cron {
 	uint64_t minutes; /* bit N: at minute N; so do the others, Sunday is 0 */
@@ -23,6 +24,8 @@ struct cron {
 /* False when something was reported. Words live in the arena. */
 bool cron_parse(struct arena *arena, const struct place *place, const char *text, struct cron *out);
 bool cron_is_due(const struct cron *cron, const struct tm *at);
+/* In any minute after the first, up to the second. */
+bool cron_was_due(const struct cron *cron, time_t after, time_t until);
 /* Whether its first word names PHP, with any path and version: "/usr/bin/phpX.Y". */
 bool cron_runs_php(const struct cron *cron);
 

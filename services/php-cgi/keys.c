@@ -193,8 +193,13 @@ static void check_settings_of(struct parser *parser, const struct cluster_share 
 void php_resolve(struct parser *parser)
 {
 	for (size_t i = 0; i < parser->cluster->share_count; i++) {
-		check_settings_of(parser, &parser->cluster->share[i]);
-		check_tasks_of(parser, &parser->cluster->share[i],
-			       parser->entry_line[SECTION_SHARE][i]);
+		const struct cluster_share *site = &parser->cluster->share[i];
+		if (site_can_rest(site) && php_site(site)->warm_up.count > 0)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_SHARE][i],
+					  "warm-up: found in a site that can rest, expected "
+					  "\"idle-stop = never\"");
+		check_settings_of(parser, site);
+		check_tasks_of(parser, site, parser->entry_line[SECTION_SHARE][i]);
 	}
 }

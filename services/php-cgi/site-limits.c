@@ -27,14 +27,16 @@
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
+#include "src/config/config.h"
 
 #define INTERVAL_MS    5000
-#define SITES_MAX      (2 * CLUSTER_SHARES_MAX) /* removed ones may still be stopping */
-#define FULL_WITH_LESS 10			/* a tenth is free */
+#define SITES_MAX      (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
+#define FULL_WITH_LESS 10				      /* a tenth is free */
 
 struct site {
 	char name[SERVICE_NAME_BYTES];
 	struct usage usage;
+	uint64_t file_bytes;
 };
 
 /* The service of a site that has the most memory. */
@@ -138,12 +140,44 @@ static void kill_service(int slice, const char *name)
 	close(service);
 }
 
+static const struct site *find_site(const struct sites *sites, const char *name)
+{
+	for (size_t i = 0; sites && i < sites->count; i++)
+		if (strcmp(sites->site[i].name, name) == 0)
+			return &sites->site[i];
+	return NULL;
+}
+
 static struct usage usage_of(const struct sites *sites, const char *name)
 {
-	for (size_t i = 0; i < sites->count; i++)
-		if (strcmp(sites->site[i].name, name) == 0)
-			return sites->site[i].usage;
-	return (struct usage){0};
+	const struct site *site = find_site(sites, name);
+
+	return site ? site->usage : (struct usage){0};
+}
+
+/* What each site has read from its file server and written to it. */
+static void read_file_traffic(const struct sites *before, struct sites *now)
+{
+	FILE *mounts = fopen("/proc/self/mountstats", "re");
+	char line[1024], name[NAME_BYTES] = "";
+
+	while (mounts && fgets(line, sizeof(line), mounts)) {
+		char read[24], written[24];
+		if (line[0] == 'd' && sscanf(line, "device %*s mounted on /srv/%31s", name) != 1)
+			name[0] = '\0';
+		if (strncmp(line, "\tbytes:", 7) != 0 ||
+		    sscanf(line + 7, "%*s %*s %*s %*s %23s %23s", read, written) != 2)
+			continue;
+		const struct site *site = find_site(now, name), *old = find_site(before, name);
+		const uint64_t bytes = strtoull(read, NULL, 10) + strtoull(written, NULL, 10);
+		if (site)
+			now->site[site - now->site].file_bytes = bytes;
+		if (site && old && bytes >= old->file_bytes)
+			metrics_put_site("file_bytes_per_second", name,
+					 (bytes - old->file_bytes) * 1000 / INTERVAL_MS);
+	}
+	if (mounts)
+		fclose(mounts);
 }
 
 /* `before`: NULL the first time. */
@@ -182,6 +216,7 @@ static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
 			site->name, (double)sample.cpu_us / 1e6);
 		close(slice);
 	}
+	read_file_traffic(before, now);
 	metrics_publish();
 }
 
@@ -201,7 +236,8 @@ int site_limits_worker(int argc, char **argv)
 	if (!tree)
 		fatal("open the cgroup of all services");
 	for (read_sites(tree, NULL, &now);; poll(NULL, 0, INTERVAL_MS)) {
-		before = now;
+		before.count = now.count;
+		memcpy(before.site, now.site, now.count * sizeof(*now.site));
 		read_sites(tree, &before, &now);
 		alarm[0] = '\0';
 		for (size_t i = 0; i < now.count; i++)

@@ -26,8 +26,10 @@ static void count_page(struct traffic *traffic, bool error, uint64_t us, time_t 
 static void count(struct traffic *traffic, char *at, const char *end, time_t now)
 {
 	const long kind = strtol(at, &at, 10) / 100;
-	const uint64_t us = strtoull(at, &at, 10);
+	uint64_t us = strtoull(at, &at, 10);
 
+	if (*at == '.') /* nginx: seconds, with three decimals */
+		us = us * 1000000 + strtoull(at + 1, &at, 10) * 1000;
 	if (kind < 1 || kind > 5)
 		return;
 	for (int i = 0; i < TRAFFIC_MINUTES && traffic->minute + i < now / 60; i++) {

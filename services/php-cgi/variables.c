@@ -1,10 +1,14 @@
 /* The variables about a site's PHP. */
 #include <sys/sysinfo.h>
 #include <unistd.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "services/php-cgi/feature.h"
 #include "services/php-cgi/workers.h"
 #include "src/clusterfile/variables.h"
+
+#define BUSY_SITES 4 /* of those that can rest, so many may have all their workers at once */
 
 static uint64_t machine_memory(void)
 {
@@ -23,9 +27,10 @@ static bool read_workers(struct expansion *e)
 		return variable_add_number(e, given);
 	if (e->suited)
 		*e->suited = true;
-	return variable_add_number(e, workers_for(machine_memory(),
-						  processors > 0 ? (unsigned)processors : 1,
-						  e->cluster->share_count));
+	return variable_add_number(
+		e, workers_for(machine_memory(), processors > 0 ? (unsigned)processors : 1,
+			       MIN(e->cluster->share_count,
+				   site_can_rest(e->site) ? BUSY_SITES : SITES_STANDING_MAX)));
 }
 
 /* workers_total_memory() allows for one version. */
@@ -74,7 +79,42 @@ static bool read_post_kib(struct expansion *e)
 
 static bool read_seccomp(struct expansion *e)
 {
-	return variable_add(e, php_site(e->site)->programs.count > 0 ? "@php-exec" : "@php");
+	return variable_add(e,
+			    arena_printf(e->arena, "@php%s%s", site_can_rest(e->site) ? "-fpm" : "",
+					 php_site(e->site)->programs.count > 0 ? "-exec" : ""));
+}
+
+static bool read_server(struct expansion *e)
+{
+	return variable_add(e, arena_printf(e->arena,
+					    site_can_rest(e->site) ? "/usr/sbin/php-fpm%s"
+								   : "/usr/bin/php-cgi%s",
+					    php_version_of(e->cluster, e->site)->number));
+}
+
+static bool read_fpm(struct expansion *e)
+{
+	return !site_can_rest(e->site) || variable_add(e, "fpm");
+}
+
+static bool read_rests(struct expansion *e)
+{
+	return variable_add(e, site_can_rest(e->site) ? "yes" : "no");
+}
+
+/* After it, a worker finishes its request. */
+static bool read_stop_signal(struct expansion *e)
+{
+	return variable_add(e, site_can_rest(e->site) ? "QUIT" : "TERM");
+}
+
+/* The least and the most idle workers. */
+static bool read_spare_workers(struct expansion *e)
+{
+	const uint32_t given = php_site(e->site)->workers;
+
+	return variable_add_number(
+		e, MIN(given ? given : WORKERS_MIN, strstr(e->name, "spare") ? 2U : 4U));
 }
 
 static bool has_tasks(const struct cluster_share *site)
@@ -102,6 +142,12 @@ const struct variable php_variables[] = {
 	{"shares.warm-up", OF_CLUSTER, FORM_LIST, .read = read_sites_with_warm_up},
 	{"share.programs", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, programs)},
 	{"share.seccomp", OF_SITE, FORM_VALUE, .read = read_seccomp},
+	{"share.php-server", OF_SITE, FORM_VALUE, .read = read_server},
+	{"share.php-stop-signal", OF_SITE, FORM_VALUE, .read = read_stop_signal},
+	{"share.fpm", OF_SITE, FORM_LIST, .read = read_fpm},
+	{"share.rests", OF_SITE, FORM_VALUE, .read = read_rests},
+	{"share.spare-workers", OF_SITE, FORM_VALUE, .read = read_spare_workers},
+	{"share.idle-workers", OF_SITE, FORM_VALUE, .read = read_spare_workers},
 	{"share.workers", OF_SITE, FORM_VALUE, .read = read_workers},
 	{"share.memory", OF_SITE, FORM_BYTES, .at = offsetof(struct php_site, memory_bytes)},
 	{"share.total-memory", OF_SITE, FORM_VALUE, .read = read_total_memory},

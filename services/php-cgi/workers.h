@@ -27,5 +27,7 @@ uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites);
  * the number of sites only in whether there is a neighbour, because a change restarts the workers.
  */
 uint64_t workers_total_memory(uint64_t machine_bytes, uint64_t page_bytes, size_t sites);
+/* The least memory of a php node for so many sites that never rest, and that can. */
+uint64_t workers_node_memory(size_t standing, size_t resting);
 
 #endif

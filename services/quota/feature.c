@@ -6,6 +6,7 @@
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
+#include "src/clusterfile/site_keys.h"
 
 #define AT(member) offsetof(struct quota_site, member)
 static const struct key keys[] = {
@@ -16,22 +17,15 @@ static const struct key keys[] = {
 };
 #undef AT
 
+static bool has_quota(const struct cluster_share *site)
+{
+	return quota_site(site)->bytes > 0;
+}
+
 /* The filesystem counts by who owns a file. */
 static void check_quotas(struct parser *parser)
 {
-	const struct cluster *cluster = parser->cluster;
-
-	for (size_t i = 0; i < cluster->share_count; i++)
-		for (size_t j = 0; j < cluster->share_count; j++)
-			if (i != j && quota_site(&cluster->share[i])->bytes > 0 &&
-			    cluster->share[i].user == cluster->share[j].user) {
-				config_report_add(parser->report, parser->file,
-						  parser->entry_line[SECTION_SHARE][i],
-						  "quota: found user %u, who owns the files of %s "
-						  "as well, expected a user of its own",
-						  cluster->share[i].user, cluster->share[j].name);
-				break;
-			}
+	shares_need_own_user(parser, "quota", has_quota);
 }
 
 /* A php node mounts a site with a quota with another option: services/share/share.c. */

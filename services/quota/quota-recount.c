@@ -17,6 +17,7 @@
 #include "services/quota/feature.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
+#include "src/site/visits.h"
 
 /* The data nodes exchange their changes every 10 s. Until then a usage may well be negative. */
 #define EXCHANGE_MS 25000
@@ -114,13 +115,16 @@ static bool is_negative(uint32_t user)
 
 static _Noreturn void watch(const struct cluster *cluster, const char *directory)
 {
+	static struct visits visits;
 	static bool was_negative[CLUSTER_SHARES_MAX];
 
 	for (;;) {
 		bool stays_negative = false;
 		poll(NULL, 0, EXCHANGE_MS);
+		visits_plan(&visits, cluster, 0);
 		for (size_t i = 0; i < cluster->share_count; i++) {
-			const bool negative = is_negative(cluster->share[i].user);
+			const bool negative = (visits.due[i] || was_negative[i]) &&
+					      is_negative(cluster->share[i].user);
 			stays_negative |= negative && was_negative[i];
 			was_negative[i] = negative;
 		}

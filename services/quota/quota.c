@@ -23,6 +23,7 @@
 #include "src/site/staging.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
+#include "src/site/visits.h"
 
 #define LOOK_MS		10000
 #define NEAR_PERCENT	90
@@ -31,11 +32,15 @@
 #define SHORT_PERCENT	20 /* of the disk: twice what data-health calls nearly full */
 #define SHORT_BYTES_MAX (UINT64_C(40) << 30)
 #define OLD_OWNER_LOOKS 3 /* a change of user that takes longer is an alarm */
+#define UNSEEN		3 /* resting sites in each look: the kernel writes to the disk for each */
+#define AWAKE_LOOKS	6 /* and so a site that is awake is read once in so many */
 #define DATA		"/data"
 
 enum fill { FILL_WELL, FILL_NEAR, FILL_FULL };
 
 struct site {
+	struct usage usage;
+	bool known, limited;
 	enum fill fill;
 	bool crowds_out;
 	unsigned old_owner_looks;
@@ -142,8 +147,9 @@ static void describe(char *alarm, const struct cluster_share *share, const struc
 		       share->name, share->user);
 	else if (site->old_owner_looks > OLD_OWNER_LOOKS)
 		append(alarm, separator,
-		       "%s%s has files of its earlier user: see `supervisor log share-owner@%s`",
-		       kind, share->name, share->name);
+		       "%s%s has files of its earlier user: see `supervisor log share-owner%s%s`",
+		       kind, share->name, site_can_rest(share) ? "s" : "@",
+		       site_can_rest(share) ? "" : share->name);
 }
 
 static void update(const struct cluster_share *share, struct site *site, const struct usage *usage,
@@ -158,7 +164,36 @@ static void update(const struct cluster_share *share, struct site *site, const s
 			  (unsigned long long)(usage->bytes_limit >> 20),
 			  (unsigned long long)usage->files, (unsigned long long)usage->files_limit);
 	site->crowds_out = crowds_out(usage, disk);
+}
+
+static void visit(const struct cluster_share *share, struct site *site)
+{
+	if (!site->limited)
+		set_limit(share);
+	site->limited = true;
+	site->known = limits_read(DRBD_DEVICE, share->user, &site->usage) == 0;
 	site->old_owner_looks = has_old_owner(share) ? site->old_owner_looks + 1 : 0;
+}
+
+/* What the last process knew. A resting site whose quota has changed since is visited at once. */
+static void recall(const struct cluster *cluster, struct site *site, struct visits *visits)
+{
+	FILE *table = fopen(TABLE_FILE, "re");
+	char name[NAME_BYTES];
+	struct usage usage;
+
+	if (!table)
+		return;
+	while (table_get(table, name, &usage)) {
+		const struct cluster_share *share = cluster_find_share(cluster, name);
+		if (!share || !site_can_rest(share))
+			continue;
+		site[share - cluster->share] = (struct site){.usage = usage, .known = true};
+		visits->seen[share - cluster->share] = true;
+		if (usage.bytes_limit != quota_site(share)->bytes)
+			visit(share, &site[share - cluster->share]);
+	}
+	fclose(table);
 }
 
 static struct disk read_disk(void)
@@ -171,21 +206,27 @@ static struct disk read_disk(void)
 			     (uint64_t)space.f_blocks * space.f_frsize};
 }
 
-static void look(const struct cluster *cluster, struct site site[CLUSTER_SHARES_MAX])
+static void look(const struct cluster *cluster, struct site *site, struct visits *visits)
 {
+	static size_t looks;
 	FILE *table = fopen(TABLE_FILE ".new", "we");
 	const struct disk disk = read_disk();
 	char status[ALARM_BYTES] = "", alarm[ALARM_BYTES] = "";
-	struct usage usage;
 	FILE *metrics = metrics_begin();
 
+	looks++;
+	visits_plan(visits, cluster, UNSEEN);
 	metrics_put("disk_free_bytes", disk.free_bytes);
 	metrics_put("disk_size_bytes", disk.all_bytes);
 	fprintf(metrics, "# _free %lu\n", disk.free_bytes >> 20); /* MiB, for the status page */
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
-		if (limits_read(DRBD_DEVICE, share->user, &usage) < 0)
+		if (visits->due[i] &&
+		    (!site_can_rest(share) || !site[i].limited || (looks + i) % AWAKE_LOOKS == 0))
+			visit(share, &site[i]);
+		if (!site[i].known)
 			continue;
+		const struct usage usage = site[i].usage;
 		if (table)
 			table_put(table, share->name, &usage);
 		metrics_put_site("disk_bytes", share->name, usage.bytes);
@@ -235,6 +276,7 @@ static void wait_without(const struct worker_context *context)
 int quota_worker(int argc, char **argv)
 {
 	static struct site site[CLUSTER_SHARES_MAX];
+	static struct visits visits;
 	struct worker_context context;
 
 	(void)argv;
@@ -249,12 +291,11 @@ int quota_worker(int argc, char **argv)
 		log_warn("turn quotas on");
 		return 1;
 	}
-	for (size_t i = 0; i < context.cluster->share_count; i++)
-		set_limit(&context.cluster->share[i]);
-	look(context.cluster, site);
+	recall(context.cluster, site, &visits);
+	look(context.cluster, site, &visits);
 	worker_ready();
 	for (;;) {
 		poll(NULL, 0, LOOK_MS);
-		look(context.cluster, site);
+		look(context.cluster, site, &visits);
 	}
 }

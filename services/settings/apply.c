@@ -52,6 +52,11 @@ static void say_plan(struct settings_apply *apply, const char *node, const char 
 	char line[TEXT_BYTES - NAME_BYTES - 8];
 	size_t used = 0;
 
+	if (strncmp(text, PLACE_WARNING, strlen(PLACE_WARNING)) == 0) {
+		say(apply, "%s: %.*s", node, (int)strcspn(text, "\n"), text);
+		text += strcspn(text, "\n");
+		text += *text == '\n';
+	}
 	for (; *text && used < sizeof(line) - 3; text++) {
 		if (*text != '\n')
 			line[used++] = *text;

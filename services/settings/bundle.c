@@ -8,11 +8,14 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sys/param.h>
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tar.h"
 #include "src/syntax/file.h"
+#include "src/base/buffer.h"
+#include "src/clusterfile/site_files.h"
 
 #define CLUSTER_FILE "cluster.conf"
 
@@ -37,18 +40,25 @@ static int add(struct bundle *bundle, const struct tar_file *file)
 	return 0;
 }
 
+static bool read_file(struct arena *arena, const char *path, struct file_text *text,
+		      struct stat *st)
+{
+	const int error = stat(path, st) < 0 ? errno : file_read(arena, path, text);
+
+	if (error)
+		log_warnx("read %s: %s", path,
+			  error == EINVAL ? "not a regular file" : strerror(error));
+	return error == 0;
+}
+
 static int add_file(struct bundle *bundle, const char *path, const char *name)
 {
 	struct arena arena = {0};
 	struct file_text text;
 	struct stat st = {0};
-
-	const int error = stat(path, &st) < 0 ? errno : file_read(&arena, path, &text);
 	int result = -1;
-	if (error)
-		log_warnx("read %s: %s", path,
-			  error == EINVAL ? "not a regular file" : strerror(error));
-	else
+
+	if (read_file(&arena, path, &text, &st))
 		result = add(bundle, &(struct tar_file){.name = name,
 							.data = text.text,
 							.bytes = text.size,
@@ -89,12 +99,49 @@ static int add_folder(struct bundle *bundle, const char *directory, const char *
 	return result;
 }
 
-static int read_directory(struct bundle *bundle, const char *directory)
+/* Adds cluster.conf with the sites' files, which were printed into `sites`, and frees that. */
+static int add_joined(struct bundle *bundle, struct tar_file file, struct buffer *sites)
 {
+	struct buffer all = {0};
+
+	buffer_end(sites);
+	fwrite(file.data ? file.data : "", 1, file.bytes, buffer_begin(&all));
+	fwrite(sites->text, 1, sites->size, all.stream);
+	buffer_end(&all);
+	const int result = !file.data ? 0
+				      : add(bundle, &(struct tar_file){.name = CLUSTER_FILE,
+								       .data = all.text,
+								       .bytes = all.size,
+								       .time = file.time});
+	free(sites->text);
+	free(all.text);
+	return result;
+}
+
+static int add_cluster_file(struct bundle *bundle, const char *directory)
+{
+	static struct config_report report;
+	struct file_text text = {0};
+	struct buffer sites = {0};
+	struct arena arena = {0};
+	struct stat st = {0};
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/" CLUSTER_FILE, directory);
-	return add_file(bundle, path, CLUSTER_FILE) < 0 ||
+	bool good = read_file(&arena, path, &text, &st);
+	good &= site_files_print(buffer_begin(&sites), directory, &st.st_mtime, &report);
+	config_report_log(&report);
+	good &= add_joined(bundle,
+			   (struct tar_file){
+				   .data = text.text, .bytes = text.size, .time = st.st_mtime},
+			   &sites) == 0;
+	arena_free(&arena);
+	return good ? 0 : -1;
+}
+
+static int read_directory(struct bundle *bundle, const char *directory)
+{
+	return add_cluster_file(bundle, directory) < 0 ||
 			       add_folder(bundle, directory, "services", 0) < 0 ||
 			       add_folder(bundle, directory, "profiles", 0) < 0
 		       ? -1
@@ -104,27 +151,38 @@ static int read_directory(struct bundle *bundle, const char *directory)
 struct picking {
 	struct bundle *bundle;
 	bool only_folders, failed;
+	struct tar_file cluster;
+	struct buffer sites;
 };
 
 static int pick(void *owner, const struct tar_file *file)
 {
 	struct picking *picking = owner;
-	const bool wanted = is_in_folders(file->name) ||
-			    (!picking->only_folders && strcmp(file->name, CLUSTER_FILE) == 0);
+	const int64_t newest = MAX(picking->cluster.time, file->time);
 
-	if (wanted && file->data && add(picking->bundle, file) < 0)
-		picking->failed = true;
+	if (file->data && is_in_folders(file->name)) {
+		picking->failed = add(picking->bundle, file) < 0;
+	} else if (file->data && site_file_is(file->name)) {
+		site_file_print(picking->sites.stream, file->name, file->data, file->bytes);
+		picking->cluster.time = newest;
+	} else if (!picking->only_folders && strcmp(file->name, CLUSTER_FILE) == 0) {
+		picking->cluster =
+			(struct tar_file){.data = file->data, .bytes = file->bytes, .time = newest};
+	}
 	return picking->failed ? -1 : 0;
 }
 
 static int add_archive(struct bundle *bundle, const char *archive, size_t bytes, bool only_folders)
 {
 	struct picking picking = {.bundle = bundle, .only_folders = only_folders};
-	const char *error = tar_each(archive, bytes, pick, &picking);
 
+	buffer_begin(&picking.sites);
+	const char *error = tar_each(archive, bytes, pick, &picking);
 	if (error)
 		log_warnx("the archive: %s", error);
-	return error || picking.failed ? -1 : 0;
+	return add_joined(bundle, picking.cluster, &picking.sites) < 0 || error || picking.failed
+		       ? -1
+		       : 0;
 }
 
 int bundle_add_cluster_file(struct bundle *bundle, const char *text)

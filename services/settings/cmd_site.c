@@ -105,8 +105,7 @@ static const char *rename_site(struct arena *arena, const struct client_options 
 	if (!site)
 		log_warnx("there is no site %s; `supervisor site list` shows them",
 			  options->argument[1]);
-	if (!site || !name_of(options->argument[2], name) ||
-	    !site_names(arena, cluster, site, &old))
+	if (!site || !name_of(options->argument[2], name) || !site_names(arena, site, &old))
 		return NULL;
 	if (!host_normalize(options->argument[2], host))
 		memcpy(host, name, NAME_BYTES);

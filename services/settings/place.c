@@ -11,11 +11,15 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <sys/sysinfo.h>
 
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/base/unpack.h"
 #include "src/cli/client.h"
+#include "services/php-cgi/workers.h"
+#include "src/clusterfile/parse.h"
+#include "src/syntax/file.h"
 
 #define RELOAD_MS 60000
 
@@ -165,6 +169,38 @@ static bool load(const struct candidate *candidate, bool only_check)
 	return outcome.code == 0;
 }
 
+/* Only a node itself knows its memory. */
+static void warn_of_size(const struct candidate *candidate)
+{
+	static struct config_report ignored;
+	struct sysinfo machine = {0};
+	struct arena arena = {0};
+	struct file_text file;
+	size_t resting = 0;
+	const char *path = arena_printf(&arena, "%s/cluster.conf", candidate->path),
+		   *name = getenv("SUPERVISOR_NODE");
+	const struct cluster *cluster =
+		path && name && file_read(&arena, path, &file) == 0
+			? cluster_parse(&arena, path, file.text, file.size, &ignored)
+			: NULL;
+	const struct cluster_node *self = cluster ? cluster_find_node(cluster, name) : NULL;
+
+	if (self && strcmp(self->role, "php") == 0 && sysinfo(&machine) == 0) {
+		for (size_t i = 0; i < cluster->share_count; i++)
+			resting += site_can_rest(&cluster->share[i]);
+		const uint64_t needed =
+			workers_node_memory(cluster->share_count - resting, resting);
+		if (needed > machine.totalram * machine.mem_unit)
+			say(candidate->text,
+			    PLACE_WARNING "%zu sites need at least %lu MiB of memory, and this "
+					  "node has %lu MiB%s",
+			    cluster->share_count, needed >> 20,
+			    machine.totalram * machine.mem_unit >> 20,
+			    resting ? "" : "; `idle-stop` lets unused sites rest");
+	}
+	arena_free(&arena);
+}
+
 bool place_check(const char *directory, const char *archive, size_t bytes,
 		 char text[PLACE_TEXT_BYTES])
 {
@@ -174,6 +210,8 @@ bool place_check(const char *directory, const char *archive, size_t bytes,
 
 	for (size_t i = 0; i < PARTS && good; i++)
 		good = candidate.has[i] || borrow(&candidate, parts[i]);
+	if (good)
+		warn_of_size(&candidate);
 	good = good && load(&candidate, true);
 	remove_candidate(&candidate);
 	return good;

@@ -13,7 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PLACE_NEXT	 ".next" /* below the directory, while new settings are tried */
+#define PLACE_WARNING	 "warning: " /* may begin the first line of a check's text */
+#define PLACE_NEXT	 ".next"     /* below the directory, while new settings are tried */
 #define PLACE_TEXT_BYTES 4096
 
 /* Of the directory of the configuration. 0: it has no cluster.conf. */

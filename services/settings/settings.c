@@ -156,7 +156,7 @@ int settings_worker(int argc, char **argv)
 	const int signals = worker_signals();
 	if (signals < 0 || sodium_init() < 0)
 		fatal("begin");
-	worker_load(&settings.context);
+	worker_load_only(&settings.context, NULL);
 	worker_load_identity(&identity);
 	memcpy(settings.secret_key, identity.secret_key, KEY_BYTES);
 	explicit_bzero(&identity, sizeof(identity));

@@ -72,7 +72,9 @@ const char *site_edit_add(struct arena *arena, const char *text, const struct cl
 {
 	const struct cluster_address *address = least_used_address(cluster);
 	const char *section = allocated(arena_printf(arena, "\n[site %s]\n", site->host));
-	uint16_t port = cluster_share_port(site->name);
+	const uint16_t usual = cluster->ports_by_user ? site_port_of_user(site->user)
+						      : cluster_share_port(site->name);
+	uint16_t port = usual;
 
 	if (address && !is_given(site, "address"))
 		section =
@@ -81,7 +83,7 @@ const char *site_edit_add(struct arena *arena, const char *text, const struct cl
 		section = allocated(arena_printf(arena, "%suser = %u\n", section, site->user));
 	while (is_port_taken(cluster, port))
 		port++;
-	if (port != cluster_share_port(site->name) && !is_given(site, "port"))
+	if (port != usual && !is_given(site, "port"))
 		section = allocated(arena_printf(arena, "%sport = %u\n", section, port));
 	for (size_t i = 0; i < site->settings; i++) {
 		const char *setting = site->setting[i], *value = value_of(setting);

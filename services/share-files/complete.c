@@ -154,11 +154,34 @@ int complete_recover(int share_fd, int filling_fd, const char *share_name, const
 	return tree_remove(filling_fd, step_of(UNPACKING, node, name));
 }
 
+/* Whether that node may have left something to finish or to remove. Only reads, unlike seed_lock(). */
+static bool has_step(int root_fd, const char *share_name, const char *node)
+{
+	char path[sizeof(FILLING "/") + NAME_BYTES];
+	bool found = false, empty = true;
+
+	snprintf(path, sizeof(path), FILLING "/%s", share_name);
+	const int fd = tree_open(root_fd, path);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	if (!dir)
+		return fd >= 0 && tree_close(fd, 1);
+	for (const struct dirent *entry = NULL; (entry = readdir(dir));) {
+		const char *at = strchr(entry->d_name, '@');
+		empty &= entry->d_name[0] == '.';
+		found |= at && strcmp(at + 1, node) == 0;
+	}
+	closedir(dir);
+	return found || empty;
+}
+
 void complete_recover_all(const struct worker_context *context, int root_fd)
 {
+	static ino_t due[CLUSTER_SHARES_MAX];
+
+	sites_listed(context->cluster, root_fd, FILLING, "", due);
 	for (size_t i = 0; i < context->cluster->share_count; i++) {
 		const char *name = context->cluster->share[i].name;
-		if (!seed_is_due(root_fd, name))
+		if (!due[i] || !has_step(root_fd, name, context->self->name))
 			continue;
 		int filling_fd = seed_lock(root_fd, name);
 		if (filling_fd < 0)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sys/file.h>
 
 #include "services/share-files/seed.h"
 #include "services/share-files/share-files.h"
@@ -64,14 +65,15 @@ int make_share(int root_fd, const struct cluster_share *share, gid_t group)
 static int make_missing(const struct worker_context *context, int root_fd, gid_t group,
 			const char *address)
 {
+	static ino_t exists[CLUSTER_SHARES_MAX];
 	int result = 0;
 
+	sites_listed(context->cluster, root_fd, ".", "", exists);
 	for (size_t i = 0; i < context->cluster->share_count; i++) {
 		const struct cluster_share *share = &context->cluster->share[i];
 		const bool ours = address ? strcmp(share->address->name, address) == 0
 					  : share->address->prefer == context->self;
-		if (!ours || faccessat(root_fd, share->name, F_OK, AT_SYMLINK_NOFOLLOW) == 0 ||
-		    make_share(root_fd, share, group) == 0)
+		if (!ours || exists[i] || make_share(root_fd, share, group) == 0)
 			continue;
 		log_warn("make share %s", share->name);
 		result = 1;
@@ -88,6 +90,9 @@ int make_new(const char *directory, gid_t group, const char *address)
 		log_warn("open %s", directory);
 		return 1;
 	}
+	/* A thousand new sites take minutes. The requests that are repeated meanwhile are dropped. */
+	if (flock(root_fd, address ? LOCK_EX | LOCK_NB : LOCK_EX) < 0 && errno == EWOULDBLOCK)
+		return tree_close(root_fd, 0);
 	worker_load(&context);
 	int result = make_missing(&context, root_fd, group, address);
 	if (syncfs(root_fd) < 0)

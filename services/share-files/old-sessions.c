@@ -26,14 +26,15 @@
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
+#include "src/site/visits.h"
 
-#define PASS_MS	       (60 * 60 * 1000)
-#define FIRST_PASS_MS  (60 * 1000) /* a node that has just started has better things to do */
-#define STEP	       50	   /* files looked at between two pauses */
-#define PAUSE_MS       20
-#define SETTINGS_BYTES 65536 /* of a .user.ini that is read */
-#define FOLDERS_MAX    1000  /* of a site that are looked into for one */
-#define JUMP_S	       10 /* a clock that differs by so much from one that only goes on has jumped */
+#define MINUTE_MS	 60000
+#define PASSES_AFTER_USE 2  /* longer than the usual life of a session */
+#define STEP		 50 /* files looked at between two pauses */
+#define PAUSE_MS	 20
+#define SETTINGS_BYTES	 65536 /* of a .user.ini that is read */
+#define FOLDERS_MAX	 1000  /* of a site that are looked into for one */
+#define JUMP_S		 10 /* a clock that differs by so much from one that only goes on has jumped */
 
 static uint64_t steady_ms; /* since when this machine's clock made no jump, by loop_now_ms() */
 
@@ -155,7 +156,7 @@ static void forget_after_jump(time_t now)
 	offset_s = offset_now_s;
 }
 
-static void look_at_all(const struct worker_context *context, const char *root)
+static void look_at_all(const struct worker_context *context, const char *root, uint8_t *passes)
 {
 	const struct session_clock clock = {.now = time(NULL), .right = clock_is_right()};
 	int root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -166,12 +167,17 @@ static void look_at_all(const struct worker_context *context, const char *root)
 	}
 	forget_after_jump(clock.now);
 	for (size_t i = 0; i < context->cluster->share_count; i++)
-		look_at_share(&context->cluster->share[i], root_fd, clock);
+		if (passes[i] > 0) {
+			passes[i]--;
+			look_at_share(&context->cluster->share[i], root_fd, clock);
+		}
 	close(root_fd);
 }
 
 int old_sessions_worker(int argc, char **argv)
 {
+	static struct visits visits;
+	static uint8_t passes[CLUSTER_SHARES_MAX]; /* that will look at the site */
 	struct worker_context context;
 
 	if (argc != 2 || argv[1][0] != '/') {
@@ -179,8 +185,13 @@ int old_sessions_worker(int argc, char **argv)
 		return 2;
 	}
 	worker_load(&context);
-	for (int wait_ms = FIRST_PASS_MS;; wait_ms = PASS_MS) {
-		poll(NULL, 0, wait_ms);
-		look_at_all(&context, argv[1]);
+	for (unsigned minute = 0;; minute++) {
+		poll(NULL, 0, MINUTE_MS); /* a node that has just started has better things to do */
+		visits_plan(&visits, context.cluster, 0);
+		for (size_t i = 0; i < context.cluster->share_count; i++)
+			if (visits.due[i])
+				passes[i] = PASSES_AFTER_USE;
+		if (minute % 60 == 0)
+			look_at_all(&context, argv[1], passes);
 	}
 }

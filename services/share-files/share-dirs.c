@@ -30,7 +30,8 @@ static int make_shares(const struct worker_context *context, int root_fd, gid_t 
 	*due = false;
 	for (size_t i = 0; i < context->cluster->share_count; i++) {
 		const struct cluster_share *share = &context->cluster->share[i];
-		if (share->address->prefer != context->self)
+		/* share-owners sees to those that can rest, while the others are served. */
+		if (share->address->prefer != context->self || site_can_rest(share))
 			continue;
 		if (make_share(root_fd, share, group) < 0) {
 			/* On a full disk the other sites are served; nfsd@ asks for this one again. */

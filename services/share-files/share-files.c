@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -36,7 +37,9 @@
 
 #define LISTENER    0
 #define RETRY_MS    30000
-#define LOOK_MS	    1000 /* for what the other data node gives: no file of it wakes us */
+#define LOOK_MS	    1000  /* for what the other data node gives: no file of it wakes us */
+#define LOOK_MAX_MS 15000 /* the other node waits twice as long */
+#define LOOK_SHARE  20
 #define UPLOADS_MAX 8
 #define CLIENT_S    10 /* for its request */
 
@@ -47,6 +50,7 @@ struct keeper {
 	int pidfd;		   /* of it; -1: there is none */
 	pid_t upload[UPLOADS_MAX]; /* 0: none */
 	pid_t taker;		   /* moves in what the other data node gave; 0: none */
+	uint64_t look_ms;	   /* no look for that before then */
 	const char *node;	   /* this one; NULL: there is no other data node */
 };
 
@@ -64,12 +68,6 @@ int share_files_wake(void)
 
 /* --- the child */
 
-static bool is_ours(const struct worker_context *context, int root_fd,
-		    const struct cluster_share *share)
-{
-	return share->address->prefer == context->self && seed_is_due(root_fd, share->name);
-}
-
 static unsigned long files_of(const char *seed)
 {
 	struct tree_count count = {0};
@@ -86,6 +84,7 @@ int share_files_seed(const char *directory, gid_t group)
 {
 	struct worker_context context;
 	unsigned long files[CLUSTER_SHARES_MAX];
+	ino_t filling[CLUSTER_SHARES_MAX];
 	bool due[CLUSTER_SHARES_MAX];
 	int result = 0;
 
@@ -98,8 +97,9 @@ int share_files_seed(const char *directory, gid_t group)
 		return 1;
 	}
 	complete_recover_all(&context, root_fd);
+	sites_listed(context.cluster, root_fd, FILLING, "", filling);
 	for (size_t i = 0; i < count; i++) {
-		due[i] = is_ours(&context, root_fd, &share[i]);
+		due[i] = filling[i] && share[i].address->prefer == context.self;
 		files[i] = due[i] ? files_of(files_site(&share[i])->seed) : 0;
 	}
 	for (;;) {
@@ -232,6 +232,7 @@ static void take_client(struct keeper *keeper)
 static void take_given(struct keeper *keeper)
 {
 	struct worker_context context;
+	const uint64_t begun_ms = loop_now_ms();
 	int root_fd = open(keeper->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (keeper->taker > 0 && waitpid(keeper->taker, NULL, WNOHANG) != 0)
@@ -248,6 +249,8 @@ static void take_given(struct keeper *keeper)
 	}
 	if (root_fd >= 0)
 		close(root_fd);
+	/* While hundreds of seeds are due, a look takes a lock from the other node for each. */
+	keeper->look_ms = loop_now_ms() + MIN((loop_now_ms() - begun_ms) * LOOK_SHARE, LOOK_MAX_MS);
 }
 
 /* When poll() is to return at the latest, for the two that may be waited for. */
@@ -284,7 +287,7 @@ static void serve(struct keeper *keeper, int signals)
 			due = true;
 			next_ms = 0;
 		}
-		if (keeper->node)
+		if (keeper->node && loop_now_ms() >= keeper->look_ms)
 			take_given(keeper);
 		if (wait[1].revents != 0) {
 			take_client(keeper);
@@ -311,7 +314,7 @@ int share_files_worker(int argc, char **argv)
 	keeper.directory = argv[1];
 	keeper.group = (gid_t)group;
 	umask(0);
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	keeper.node = context.peer ? context.self->name : NULL;
 	int signals = worker_signals();
 	if (signals < 0)

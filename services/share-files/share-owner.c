@@ -26,6 +26,7 @@
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
+#include "services/share-files/share-owner.h"
 
 #define LOOK_MS 200
 #define STANDBY_MS \
@@ -135,7 +136,7 @@ static bool change_all(int fd, uid_t from, uid_t to)
 	return change.failed == 0;
 }
 
-static int own(int fd, uid_t user, gid_t group)
+int owner_change(int fd, uid_t user, gid_t group)
 {
 	struct owners owners;
 
@@ -182,7 +183,7 @@ static int release_one(void *owner, int root, const char *name, int depth)
 	if (owners_read(fd, &owners) == 0 &&
 	    (owners.top == removed->user || owners.sessions == removed->user)) {
 		log_info("the removed site %s had the same user", name);
-		own(fd, REMOVED_USER, removed->group);
+		owner_change(fd, REMOVED_USER, removed->group);
 	}
 	return tree_close(fd, 0);
 }
@@ -191,7 +192,7 @@ static int release_one(void *owner, int root, const char *name, int depth)
  * A removed site's files must not count against the next site that gets its user. They change back
  * like any others when its section returns. Sites that share a user have no quota.
  */
-static void release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group)
+void owner_release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group)
 {
 	struct removed removed = {cluster, user, group};
 	size_t sites = 0;
@@ -269,8 +270,8 @@ int share_owner_worker(int argc, char **argv)
 		int fd = open_share(root, share->name);
 		if (fd < 0)
 			log_warn("open %s/%s", argv[1], share->name);
-		result = fd < 0 ? 1 : own(fd, user, group);
+		result = fd < 0 ? 1 : owner_change(fd, user, group);
 	}
-	release_removed(root, context.cluster, user, group);
+	owner_release_removed(root, context.cluster, user, group);
 	return result;
 }

@@ -15,6 +15,7 @@
 #include "src/base/socket.h"
 #include "src/base/tree.h"
 #include "src/worker/worker.h"
+#include "src/site/visits.h"
 
 #define PREFIX ".nfs"
 #define DIGITS 24 /* the file's number, and a counter (fs/nfs/unlink.c) */
@@ -74,6 +75,7 @@ unsigned long sweep_tree(int fd, const struct sweep_request *request)
 int sweep_serve(int client, const char *directory)
 {
 	static struct sweep_request request;
+	static struct visits visits;
 	struct worker_context context;
 
 	if (socket_receive_all(client, &request, sizeof(request)) <= 0 ||
@@ -82,11 +84,13 @@ int sweep_serve(int client, const char *directory)
 		return 1;
 	}
 	worker_load(&context);
+	visits_plan(&visits, context.cluster, 0);
 	int root_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	for (size_t i = 0; root_fd >= 0 && i < context.cluster->share_count; i++) {
 		const struct cluster_share *share = &context.cluster->share[i];
 		/* Of a `nearest` one the other server's clients may have files open, too. */
-		if (share->nearest || strcmp(share->address->name, request.address) != 0)
+		if (!visits.due[i] || share->nearest ||
+		    strcmp(share->address->name, request.address) != 0)
 			continue;
 		int fd = tree_open(root_fd, share->name);
 		unsigned long deleted = fd < 0 ? 0 : sweep_tree(fd, &request);

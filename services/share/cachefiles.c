@@ -188,7 +188,7 @@ int cachefiles_worker(int argc, char **argv)
 		log_warnx("usage: cachefiles [DIRECTORY]");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	int signals = worker_stop_signals();
 	if (signals < 0)
 		return 1;

@@ -8,5 +8,7 @@ extern const struct feature share_feature;
 
 int cachefiles_worker(int argc, char **argv);
 int share_worker(int argc, char **argv);
+int share_root_worker(int argc, char **argv);
+int share_forget_worker(int argc, char **argv);
 
 #endif

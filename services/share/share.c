@@ -41,6 +41,7 @@
 #include "src/base/subprocess.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
+#include "src/kernel/kernel_file.h"
 
 #define PATH_BYTES	   320
 #define CONNECT_TIMEOUT_MS 1000
@@ -168,6 +169,8 @@ static int mount_share(const struct worker_context *context, const struct cluste
 		log_info("%s is mounted already", directory);
 		return 0;
 	}
+	/* A forced unmount does not reach the mounts below the root, so their calls must time out. */
+	const bool is_root = share->name[0] == '\0';
 	const bool stays = strcmp(context->self->role, "php") == 0 && changes_count(share);
 	const bool told = stays && access(CHANGES_HEARD, F_OK) == 0;
 	/* PHP ignores the result of close(2), so write(2) itself must report the quota. */
@@ -198,9 +201,9 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	 */
 	for (;;) {
 		snprintf(data, sizeof(data),
-			 "vers=4.%d,proto=tcp,port=%d,hard,timeo=50,retrans=2,rsize=1048576,"
+			 "vers=4.%d,proto=tcp,port=%d,%s,timeo=50,retrans=2,rsize=1048576,"
 			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s%s",
-			 minor, NFS_PORT, stays ? "all" : "pos",
+			 minor, NFS_PORT, is_root ? "soft" : "hard", stays ? "all" : "pos",
 			 told ? "actimeo=300,nocto" : "actimeo=2", server, client,
 			 cached ? ",fsc" : "", waits ? ",write=wait" : "",
 			 flags & MS_RDONLY ? ",nosharecache" : "");
@@ -385,34 +388,19 @@ static bool watch(struct mounted *mounted, struct in_addr own, struct in_addr se
 	return told;
 }
 
-int share_worker(int argc, char **argv)
+static int serve(const struct worker_context *context, const struct cluster_share *share,
+		 const char *base, const char *name)
 {
-	struct worker_context context;
 	char directory[PATH_BYTES], sign[PATH_BYTES + 16];
-	const char *base = argc > 2 ? argv[2] : "/srv";
-
-	if (argc < 2 || argc > 3 || base[0] != '/' || strlen(base) > PATH_BYTES - NAME_BYTES - 2) {
-		log_warnx("usage: share NAME [DIRECTORY]");
-		return 2;
-	}
-	worker_load(&context);
-	const struct cluster_share *share =
-		strcmp(argv[1], CERTIFICATES) == 0 ? context.cluster->certificates
-		: strcmp(argv[1], SSH_KEYS) == 0   ? context.cluster->ssh
-						   : cluster_find_share(context.cluster, argv[1]);
-	if (share == NULL || share->address == NULL) {
-		log_warnx("found \"%s\", expected a [site …] of the cluster file", argv[1]);
-		return 2;
-	}
 	const struct in_addr address =
-		cluster_share_address(context.cluster, share, context.self)->address.address;
-	snprintf(directory, sizeof(directory), "%s/%s", base, share->name);
-	snprintf(sign, sizeof(sign), "%s/.%s.away", base, share->name);
+		cluster_share_address(context->cluster, share, context->self)->address.address;
+	snprintf(directory, sizeof(directory), "%s/%s", base, name);
+	snprintf(sign, sizeof(sign), "%s/.%s.away", base, name);
 	struct mounted mounted = {directory,
 				  sign,
-				  strcmp(context.self->role, "web") == 0,
-				  context.cluster->timers.nfs_lease,
-				  silence_limit_ms(context.cluster->timers.lease),
+				  strcmp(context->self->role, "web") == 0,
+				  context->cluster->timers.nfs_lease,
+				  silence_limit_ms(context->cluster->timers.lease),
 				  -1};
 	if ((mkdir(base, 0755) < 0 && errno != EEXIST) ||
 	    (mkdir(directory, 0755) < 0 && errno != EEXIST)) {
@@ -421,11 +409,58 @@ int share_worker(int argc, char **argv)
 	}
 	set_sign(&mounted, true);
 	/* Until it is mounted, SIGTERM just ends this process, wherever it waits. */
-	int result = mount_share(&context, share, address, directory);
+	int result = mount_share(context, share, address, directory);
 	int signals = worker_stop_signals();
 	if (result != 0)
 		return result;
 	const bool told =
-		signals < 0 || watch(&mounted, context.self->address.address, address, signals);
-	return umount_share(directory) != 0 || !told;
+		signals < 0 || watch(&mounted, context->self->address.address, address, signals);
+	result = umount_share(directory) != 0 || !told;
+	if (site_can_rest(share)) {
+		rmdir(directory);
+		set_sign(&mounted, false);
+	}
+	return result;
+}
+
+int share_worker(int argc, char **argv)
+{
+	struct worker_context context;
+	const char *base = argc > 2 ? argv[2] : "/srv";
+
+	if (argc < 2 || argc > 3 || base[0] != '/' || strlen(base) > PATH_BYTES - NAME_BYTES - 2) {
+		log_warnx("usage: share NAME [DIRECTORY]");
+		return 2;
+	}
+	worker_load_only(&context, argv[1][0] == '.' ? NULL : argv[1]);
+	const struct cluster_share *share =
+		strcmp(argv[1], CERTIFICATES) == 0 ? context.cluster->certificates
+		: strcmp(argv[1], SSH_KEYS) == 0   ? context.cluster->ssh
+						   : cluster_find_share(context.cluster, argv[1]);
+	if (share == NULL || share->address == NULL) {
+		log_warnx("found \"%s\", expected a [site …] of the cluster file", argv[1]);
+		return 2;
+	}
+	return serve(&context, share, base, share->name);
+}
+
+int share_root_worker(int argc, char **argv)
+{
+	struct worker_context context;
+	char name[sizeof(SITES_AT) + NAME_BYTES];
+
+	worker_load_only(&context, NULL);
+	const struct cluster_share root = {
+		.address = worker_address(&context, argc == 2 ? argv[1] : "")};
+	if (!root.address)
+		return 2;
+	snprintf(name, sizeof(name), SITES_AT "%s", root.address->name);
+	return serve(&context, &root, "/srv", name);
+}
+
+int share_forget_worker(int argc, char **argv)
+{
+	(void)argc;
+	(void)argv;
+	return kernel_file_write("/proc/sys/vm/drop_caches", "2") < 0;
 }

@@ -171,7 +171,7 @@ const char *command_rsync(char *const word[], const struct rsync_site *site,
 {
 	if (!word[0] || strcmp(word[0], "rsync") != 0 || !word[1] ||
 	    strcmp(word[1], "--server") != 0)
-		return "there is no shell here: only sftp, rsync and php";
+		return "there is no shell here: only sftp, rsync, php, database and logs";
 	const struct request request = read_request(word);
 
 	if (request.daemon)

@@ -7,8 +7,9 @@
 
 #include "services/ssh/handover.h"
 #include "src/base/log.h"
-#include "src/base/socket.h"
+#include "src/site/wake.h"
 #include "src/syntax/host.h"
+#include "src/base/socket.h"
 
 /* The lines "=HOST SITE" have the short name of a renamed site. */
 static bool site_of(const char *user, char site[NAME_BYTES])
@@ -46,16 +47,36 @@ static int print_keys(const char *user)
 	return 0;
 }
 
+static bool runs(const char *command, const char *program)
+{
+	return strcspn(command, " \t") == strlen(program) &&
+	       strncmp(command, program, strlen(program)) == 0;
+}
+
+static int print_logs(const char *user)
+{
+	char site[NAME_BYTES] = "", text[4096];
+	const int fd = site_of(user, site) ? socket_connect(DOOR_LOGS) : -1;
+
+	if (fd < 0 || !socket_send_all(fd, site, sizeof(site))) {
+		log_warn("the site's logs cannot be reached just now");
+		return 1;
+	}
+	for (ssize_t n = 0; (n = socket_receive(fd, text, sizeof(text))) > 0;)
+		fwrite(text, 1, (size_t)n, stdout);
+	return fflush(stdout) != 0;
+}
+
 static int connect_to(const char *user, const char *command)
 {
-	const bool is_php = strcspn(command, " \t") == 3 && strncmp(command, "php", 3) == 0;
+	const bool is_php = runs(command, "php") || runs(command, "database");
 	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES], site[NAME_BYTES];
 
 	errno = EINVAL;
 	if (!site_of(user, site))
 		return -1;
 	snprintf(path, sizeof(path), "%s%s", is_php ? DOOR_PHP_SOCKETS : DOOR_SOCKETS, site);
-	return socket_connect(path);
+	return wake_and_connect(site, path);
 }
 
 int door(int argc, char **argv)
@@ -66,7 +87,7 @@ int door(int argc, char **argv)
 	if (argc == 3 && strcmp(argv[1], "keys") == 0)
 		return print_keys(argv[2]);
 	if (argc != 3 || strcmp(argv[1], "-c") != 0 || !site || strchr(site, '/')) {
-		log_warnx("there is no shell here: only sftp, rsync and php");
+		log_warnx("there is no shell here: only sftp, rsync, php, database and logs");
 		return 1;
 	}
 	const char *command = argv[2];
@@ -75,6 +96,8 @@ int door(int argc, char **argv)
 		command = getenv("SSH_ORIGINAL_COMMAND");
 		command = command ? command : "";
 	}
+	if (!*right && strcmp(command, "logs") == 0)
+		return print_logs(site);
 	int fd = connect_to(site, command);
 	if (fd < 0) {
 		log_warn("the site's files cannot be reached just now");

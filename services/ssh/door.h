@@ -21,8 +21,9 @@
 #define DOOR_NAME	 "ssh-door"
 #define DOOR_KEYS	 "/run/ssh/keys"
 #define DOOR_SOCKETS	 "/run/transfer-" /* and the site's name: handover.h */
-#define DOOR_PHP_SOCKETS "/run/command-"  /* the same, if COMMAND is `php …` */
-#define DOOR_VISITOR	 "VISITOR"	  /* in the environment: his address */
+#define DOOR_PHP_SOCKETS "/run/command-"  /* the same, if COMMAND is `php …` or `database …` */
+#define DOOR_LOGS	 "/run/site-logs"
+#define DOOR_VISITOR	 "VISITOR" /* in the environment: his address */
 
 int door(int argc, char **argv);
 

@@ -102,7 +102,18 @@ static bool read_sites(struct expansion *e)
 	return variable_add_sites(e, has_keys);
 }
 
+static bool may_log_in(const struct cluster_share *site)
+{
+	return has_keys(site) && !site->suspended;
+}
+
+static bool read_logins(struct expansion *e)
+{
+	return variable_add_all_sites(e, may_log_in);
+}
+
 static const struct variable variables[] = {
+	{"sites.ssh", OF_CLUSTER, FORM_LIST, .read = read_logins},
 	{"ssh", OF_CLUSTER, FORM_LIST, .read = read_port},
 	{"shares.ssh", OF_CLUSTER, FORM_LIST, .read = read_sites},
 	{"share.ssh-keys", OF_SITE, FORM_WORDS, .at = offsetof(struct ssh_site, keys)},
@@ -112,6 +123,7 @@ static const struct variable variables[] = {
 static const struct worker workers[] = {
 	{"ssh", ssh_worker},
 	{"ssh-forward", ssh_forward_worker},
+	{"site-logs", site_logs_worker},
 	{"transfer", transfer_worker},
 	{0},
 };

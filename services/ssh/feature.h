@@ -30,5 +30,6 @@ static inline struct ssh_site *ssh_site(const struct cluster_share *site)
 int ssh_worker(int argc, char **argv);
 int ssh_forward_worker(int argc, char **argv);
 int transfer_worker(int argc, char **argv);
+int site_logs_worker(int argc, char **argv);
 
 #endif

@@ -72,6 +72,7 @@ int cmd_check(int argc, char **argv)
 		.profile = options.profile,
 		.node = options.node,
 		.accounts = options.accounts,
+		.with_site_files = true,
 		.reader = &cluster_reader,
 		.worker_known = worker_known,
 		.filter_good = seccomp_good,

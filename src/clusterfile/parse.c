@@ -8,6 +8,7 @@
 #include "src/config/timers.h"
 #include "src/syntax/lines.h"
 #include "src/syntax/values.h"
+#include "src/clusterfile/site_files.h"
 
 /* docs/CLUSTER-FILE.md says why these. */
 #define ADDRESS_HOLD_MS 3000
@@ -116,6 +117,14 @@ const struct key own_top_keys[] = {
 	 KIND_PORT, .at = AT(gossip_port), .least = 1, .most = 65535},
 	{"gateway", "none", "IPv4 address of the default router of all nodes", 0, KIND_IPV4,
 	 .at = AT(gateway), .parts = PART(CLUSTER_NODES)},
+	{"idle-stop", "`never`", "time without a request after which a site rests, 1s to 24h", 0,
+	 KIND_TIME, .at = AT(idle_stop_ms), .least = 1000, .most = 86400000, .none = "never",
+	 .parts = PART(CLUSTER_SHARES)},
+	{"ports", "`by-name`",
+	 "default ports of the sites: `by-name` (20000 to 29999, may clash) or `by-user` (10000 to "
+	 "19999)",
+	 0, KIND_EITHER, .at = AT(ports_by_user), .words = "by-name by-user",
+	 .parts = PART(CLUSTER_SHARES)},
 	/* In tenths of a second, as drbdsetup(8) takes it. */
 	{"drbd-timeout", "same as `lease`",
 	 "time a data node has to acknowledge a replicated write, 500ms to 60s", 0, KIND_TIME,
@@ -195,7 +204,7 @@ static void set_defaults(struct parser *parser)
 		struct cluster_share *entry = &cluster->share[cluster->share_count - 1];
 		entry->id = (uint16_t)cluster->share_count;
 		entry->host = parser->site_host;
-		share_defaults(entry);
+		share_defaults(cluster, entry);
 	}
 }
 
@@ -439,7 +448,7 @@ static void check_nodes(struct parser *parser)
 struct cluster *cluster_parse(struct arena *arena, const char *file, const char *text, size_t size,
 			      struct config_report *report)
 {
-	size_t before = report->seen;
+	const size_t before = report->seen, findings = report->count;
 	struct cluster_file *whole = arena_alloc(arena, sizeof(*whole));
 	struct parser *parser = arena_alloc(arena, sizeof(*parser));
 	if (!whole || !parser) {
@@ -448,6 +457,7 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 	}
 	struct cluster *cluster = &whole->cluster;
 	cluster->share = whole->share;
+	cluster->index = &whole->index;
 	cluster->certificates = &whole->certificates;
 	cluster->ssh = &whole->ssh;
 	cluster->settings = &whole->settings;
@@ -455,11 +465,11 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 	cluster->gossip_port = GOSSIP_PORT_DEFAULT;
 	cluster->timers = (struct cluster_timers){
 		.lease = LEASE_MS, .nfs_lease = NFS_LEASE_MS, .nfs_grace = NFS_GRACE_MS};
-	*parser = (struct parser){.arena = arena,
-				  .report = report,
-				  .file = file,
-				  .cluster = cluster,
-				  .section_line = 1};
+	parser->arena = arena;
+	parser->report = report;
+	parser->file = file;
+	parser->cluster = cluster;
+	parser->section_line = 1;
 
 	struct lines lines;
 	struct line line;
@@ -485,5 +495,6 @@ struct cluster *cluster_parse(struct arena *arena, const char *file, const char 
 	check_nodes(parser);
 	check_gateway(parser);
 	check_timers(parser);
+	site_files_explain(file, text, size, findings, report);
 	return report->seen == before ? cluster : NULL;
 }

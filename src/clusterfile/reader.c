@@ -2,12 +2,43 @@
 
 #include <errno.h>
 #include <string.h>
+#include <stdlib.h>
 
 #include "src/base/x25519.h"
 #include "src/clusterfile/parse.h"
 #include "src/clusterfile/variables.h"
 #include "src/clusterfile/warnings.h"
 #include "src/syntax/file.h"
+#include "src/base/buffer.h"
+#include "src/clusterfile/site_files.h"
+
+static bool add_site_files(struct loader *loader, struct file_text *file)
+{
+	struct buffer all = {0};
+	time_t changed = 0;
+
+	fwrite(file->text, 1, file->size, buffer_begin(&all));
+	const bool good = site_files_print(all.stream, loader->directory, &changed, loader->report);
+	buffer_end(&all);
+	file->text = arena_strndup(loader->scratch, all.text, all.size);
+	file->size = all.size;
+	free(all.text);
+	return file->text ? good : source_unreadable(loader, "sites", ENOMEM);
+}
+
+static void mark_awake(struct cluster *cluster, const char *list)
+{
+	char name[NAME_BYTES];
+
+	for (size_t i = 0; !list && i < cluster->share_count; i++)
+		if (site_can_rest(&cluster->share[i]))
+			list = cluster->share[i].name;
+	for (int length = 0; list && sscanf(list, "%31s%n", name, &length) == 1; list += length) {
+		const struct cluster_share *site = cluster_find_share(cluster, name);
+		if (site)
+			cluster->share[site - cluster->share].awake = true;
+	}
+}
 
 static bool load_cluster(struct config *config, struct loader *loader)
 {
@@ -15,15 +46,22 @@ static bool load_cluster(struct config *config, struct loader *loader)
 	const char *name = loader->source->cluster_file;
 	const char *path = arena_printf(&config->arena, "%s/%s", loader->directory,
 					name ? name : "cluster.conf");
-	int error = path ? file_read(loader->scratch, path, &file) : ENOMEM;
+	const struct config *running = loader->source->running;
+	int error = !path ? ENOMEM : running ? 0 : file_read(loader->scratch, path, &file);
+	if (running)
+		file = (struct file_text){.text = running->cluster_text,
+					  .size = running->cluster_size};
 	if (!name && (error == ENOENT || error == ENOTDIR))
 		return true;
 	if (error)
 		return source_unreadable(loader, path ? path : "cluster.conf", error);
+	if (loader->source->with_site_files && !add_site_files(loader, &file))
+		return false;
 	source_note(loader, path, file.text, file.size);
 	config->cluster = cluster_parse(&config->arena, path, file.text, file.size, loader->report);
 	if (!config->cluster)
 		return false;
+	mark_awake(config->cluster, loader->source->awake);
 	memcpy(config->cluster_part, config->cluster->part, sizeof(config->cluster_part));
 	crypto_generichash(config->cluster_digest, DIGEST_BYTES,
 			   (const uint8_t *)config->cluster_part, sizeof(config->cluster_part),

@@ -78,22 +78,26 @@ static bool set_value(struct parser *parser, const struct key *key, const struct
 			   : key_set(key, place, value, field);
 }
 
+static void hash(uint64_t digest[2], const void *data, size_t bytes, const uint64_t key[2])
+{
+	crypto_shorthash_siphashx24((uint8_t *)digest, data, bytes, (const uint8_t *)key);
+}
+
 /*
  * What a part of the file says is the sum of its lines' digests: so their order does not count, nor
  * comments, nor blanks; that of the sections does.
  */
 static void note(struct parser *parser, uint8_t parts, const char *key, const char *value)
 {
-	const size_t place[] = {parser->section,
-				parser->section == SECTION_TOP ? 0 : *entries(parser)};
-	uint64_t digest[DIGEST_BYTES / sizeof(uint64_t)];
-	crypto_generichash_state state;
+	const uint64_t place[2] = {parser->section,
+				   parser->section == SECTION_TOP ? 0 : *entries(parser)};
+	uint64_t of_key[2], of_line[2], digest[DIGEST_BYTES / sizeof(uint64_t)];
 
-	crypto_generichash_init(&state, NULL, 0, sizeof(digest));
-	crypto_generichash_update(&state, (const uint8_t *)place, sizeof(place));
-	crypto_generichash_update(&state, (const uint8_t *)key, strlen(key) + 1);
-	crypto_generichash_update(&state, (const uint8_t *)value, strlen(value));
-	crypto_generichash_final(&state, (uint8_t *)digest, sizeof(digest));
+	hash(of_key, key, strlen(key), (uint64_t[2]){0});
+	hash(of_line, value, strlen(value), of_key);
+	hash(digest, place, sizeof(place), of_line);
+	if (parser->section == SECTION_SHARE)
+		parser_site(parser)->digest = parser_site(parser)->digest * 31 + of_line[0];
 	for (size_t part = 0; part < CLUSTER_PARTS; part++)
 		for (size_t i = 0; parts >> part & 1 && i < sizeof(digest) / sizeof(*digest); i++)
 			parser->cluster->part[part][i] += digest[i];
@@ -118,6 +122,20 @@ static bool name_site(struct parser *parser, const struct place *place, const ch
 	return parser->site_host || place_wrong(place, "out of memory");
 }
 
+/* For the next entry. False: another one has it. */
+static bool claim_name(struct parser *parser, const char name[NAME_BYTES])
+{
+	if (parser->section == SECTION_SHARE) {
+		struct cluster_share *site = entry(parser, *entries(parser));
+		memcpy(site->section, name, NAME_BYTES);
+		return !site_index_add(parser->cluster, site, site->section);
+	}
+	for (size_t i = 0; i < *entries(parser); i++)
+		if (strcmp(entry(parser, i), name) == 0)
+			return false;
+	return true;
+}
+
 static bool add_entry(struct parser *parser, const struct place *place, const char *name)
 {
 	size_t *count = entries(parser);
@@ -126,13 +144,11 @@ static bool add_entry(struct parser *parser, const struct place *place, const ch
 	if (parser->section == SECTION_SHARE ? !name_site(parser, place, name, checked)
 					     : !value_name(place, name, checked))
 		return false;
-	for (size_t i = 0; i < *count; i++)
-		if (strcmp(entry(parser, i), checked) == 0)
-			return place_wrong(place,
-					   "found \"%s\" a second time, expected names to differ",
-					   name);
 	if (*count == sections[parser->section].most)
-		return place_wrong(place, "found one more than the maximum");
+		return place_wrong(place, "found one more than the maximum of %zu", *count);
+	if (!claim_name(parser, checked))
+		return place_wrong(place, "found \"%s\" a second time, expected names to differ",
+				   name);
 	parser->entry_line[parser->section][*count] = place->line;
 	memcpy(entry(parser, *count), checked, sizeof(checked));
 	++*count;

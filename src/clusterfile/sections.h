@@ -12,7 +12,8 @@
 struct cluster_file {
 	struct cluster cluster; /* first: `at` of a key counts from here */
 	struct key_values settings;
-	struct cluster_share share[CLUSTER_SHARES_MAX], certificates, ssh;
+	struct site_index index;
+	struct cluster_share certificates, ssh, share[CLUSTER_SHARES_MAX];
 };
 
 extern const struct key own_top_keys[], own_node_keys[], own_address_keys[], own_site_keys[];
@@ -33,7 +34,7 @@ struct parser {
 	int section_line;      /* 0: in no section, or in one that was refused */
 	const char *site_host; /* the main host name of the latest [share NAME] */
 	struct words voters, operators;
-	int entry_line[SECTIONS][CLUSTER_NODES_MAX]; /* where each node, address, share begins */
+	int entry_line[SECTIONS][CLUSTER_SHARES_MAX]; /* where each node, address, share begins */
 	int key_line[SECTIONS][TABLE_KEYS_MAX]; /* of the keys of the latest section of each kind */
 	struct reference prefer[CLUSTER_ADDRESSES_MAX], share_address[CLUSTER_SHARES_MAX];
 };

@@ -25,18 +25,6 @@ static bool set_user(struct parser *parser, const struct place *place, const cha
 	return true;
 }
 
-static bool set_short_name(struct parser *parser, const struct place *place, const char *value)
-{
-	struct cluster_share *site = parser_site(parser);
-	const bool default_port = site->port == cluster_share_port(site->name);
-
-	if (!value_name(place, value, site->name))
-		return false;
-	if (default_port)
-		site->port = cluster_share_port(site->name);
-	return true;
-}
-
 #define AT(member) offsetof(struct cluster_share, member)
 
 const struct key own_site_keys[] = {
@@ -50,57 +38,110 @@ const struct key own_site_keys[] = {
 	{"user", "`800`",
 	 "uid that owns the site's files and runs its PHP, 1000 to 59999; give each site its own",
 	 .set = set_user},
-	{"port", "from the name", "TCP port of the site's PHP workers, 1024 to 32767", 0, KIND_PORT,
+	{"port", "by `ports`", "TCP port of the site's PHP workers, 1024 to 32767", 0, KIND_PORT,
 	 .at = AT(port), .least = 1024, .most = 32767},
 	{"suspended", "`no`",
 	 "`yes`: clients get 503, and none of the site's code runs; a restore sets `restoring` or "
 	 "`empty`",
 	 0, KIND_ENUM, .at = AT(suspended), .words = "no yes restoring empty"},
 	{"short-name", "from the name",
-	 "name of the site's directory, database and backups; `site rename` sets it",
-	 .set = set_short_name},
+	 "name of the site's directory, database and backups; `site rename` sets it", 0, KIND_NAME,
+	 .at = AT(name)},
+	{"idle-stop", "as at the top",
+	 "time without a request after which the site rests, 1s to 24h, or `never`", 0, KIND_TIME,
+	 .at = AT(idle_stop_ms), .least = 1000, .most = 86400000, .none = "never"},
 	{0},
 };
 
-void share_defaults(struct cluster_share *entry)
+void share_defaults(const struct cluster *cluster, struct cluster_share *entry)
 {
-	memcpy(entry->section, entry->name, NAME_BYTES);
 	entry->user = SHARE_USER_DEFAULT;
-	entry->port = cluster_share_port(entry->name);
+	entry->idle_stop_ms = cluster->idle_stop_ms;
 	feature_set_defaults(KEYS_SITE, &entry->settings);
 }
 
 /* A visitor of one site must never be sent to the pages of another. */
-static void check_ports(struct parser *parser)
+static void assign_ports(struct parser *parser)
 {
 	const struct cluster *cluster = parser->cluster;
+	uint8_t taken[(UINT16_MAX + 1) / 8] = {0};
 
-	for (size_t i = 0; i < cluster->share_count; i++)
-		for (size_t j = 0; j < i; j++)
-			if (cluster->share[i].port == cluster->share[j].port)
-				config_report_add(
-					parser->report, parser->file,
-					parser->entry_line[SECTION_SHARE][i],
-					"port: found %u, given or made from the name, as of site "
-					"%s, expected ports to differ",
-					cluster->share[i].port, cluster->share[j].name);
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		struct cluster_share *site = &cluster->share[i];
+		if (!site->port)
+			site->port = cluster->ports_by_user ? site_port_of_user(site->user)
+							    : cluster_share_port(site->name);
+		for (size_t j = 0; taken[site->port / 8] >> site->port % 8 & 1 && j < i; j++) {
+			if (site->port != cluster->share[j].port)
+				continue;
+			config_report_add(
+				parser->report, parser->file, parser->entry_line[SECTION_SHARE][i],
+				"port: found %u, given or made from the %s, as of site %s, "
+				"expected ports to differ%s",
+				site->port, cluster->ports_by_user ? "user" : "name",
+				cluster->share[j].name,
+				cluster->ports_by_user
+					? ""
+					: "; set `port`, or `ports = by-user` at the top");
+			break;
+		}
+		taken[site->port / 8] |= (uint8_t)(1U << site->port % 8);
+	}
 }
 
 /* Commands and logins accept both names of a site, so no other site may have either. */
 static void check_names(struct parser *parser)
 {
-	const struct cluster_share *site = parser->cluster->share;
+	const struct cluster *cluster = parser->cluster;
+
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *other =
+			site_index_add(cluster, &cluster->share[i], cluster->share[i].name);
+		if (other)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_SHARE][i],
+					  "site: found the name or short-name of %s a second time, "
+					  "expected names to differ",
+					  other->host);
+	}
+}
+
+static void check_standing(struct parser *parser)
+{
+	size_t standing = 0;
 
 	for (size_t i = 0; i < parser->cluster->share_count; i++)
-		for (size_t j = 0; j < i; j++)
-			if (strcmp(site[i].name, site[j].name) == 0 ||
-			    strcmp(site[i].name, site[j].section) == 0 ||
-			    strcmp(site[i].section, site[j].section) == 0)
-				config_report_add(parser->report, parser->file,
-						  parser->entry_line[SECTION_SHARE][i],
-						  "site: found the name or short-name of %s a "
-						  "second time, expected names to differ",
-						  site[j].host);
+		if (!site_can_rest(&parser->cluster->share[i]) && standing++ == SITES_STANDING_MAX)
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_SHARE][i],
+					  "site: found more than %d sites that never rest, "
+					  "expected `idle-stop` for the others",
+					  SITES_STANDING_MAX);
+}
+
+void shares_need_own_user(struct parser *parser, const char *key,
+			  bool (*has_key)(const struct cluster_share *site))
+{
+	const struct cluster *cluster = parser->cluster;
+	uint16_t alike[4096] = {0}; /* spares most sites the search */
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		alike[cluster->share[i].user % 4096]++;
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *site = &cluster->share[i];
+		for (size_t j = 0;
+		     alike[site->user % 4096] > 1 && has_key(site) && j < cluster->share_count;
+		     j++) {
+			if (i == j || site->user != cluster->share[j].user)
+				continue;
+			config_report_add(parser->report, parser->file,
+					  parser->entry_line[SECTION_SHARE][i],
+					  "%s: found user %u, who owns the files of %s as well, "
+					  "expected a user of its own",
+					  key, site->user, cluster->share[j].name);
+			break;
+		}
+	}
 }
 
 static void place_beside(const struct cluster *cluster, const char *name, const char *role,
@@ -121,7 +162,9 @@ void shares_resolve(struct parser *parser)
 		cluster->share[i].address =
 			cluster_data_address(parser, &parser->share_address[i], "address");
 	check_names(parser);
-	check_ports(parser);
+	assign_ports(parser);
+	check_standing(parser);
+	shares_need_own_user(parser, "idle-stop", site_can_rest);
 	place_beside(cluster, CERTIFICATES, "web", cluster->certificates);
 	place_beside(cluster, SSH_KEYS, "php", cluster->ssh);
 	for (const struct feature *const *feature = features; *feature; feature++)

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "src/compile/load.h"
 
@@ -31,10 +32,11 @@ bool variable_add_assignment(struct expansion *e, const char *name, const char *
 	return !value[0] || variable_add(e, arena_printf(e->arena, "%s=%s", name, value));
 }
 
-/* Only the data nodes run services for a suspended site. */
+/* Only the data nodes run services for a suspended or resting site. */
 static bool runs_here(const struct expansion *e, const struct cluster_share *site)
 {
-	return !site->suspended || !e->self || strcmp(e->self->role, "data") == 0;
+	return (!site->suspended && (site->awake || !site_can_rest(site))) || !e->self ||
+	       strcmp(e->self->role, "data") == 0;
 }
 
 bool variable_add_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site))
@@ -45,6 +47,26 @@ bool variable_add_sites(struct expansion *e, bool (*matches)(const struct cluste
 		good = !matches(&e->cluster->share[i]) || !runs_here(e, &e->cluster->share[i]) ||
 		       variable_add(e, e->cluster->share[i].name);
 	return good;
+}
+
+bool variable_add_all_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site))
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < e->cluster->share_count; i++)
+		good = !matches(&e->cluster->share[i]) ||
+		       variable_add(e, e->cluster->share[i].name);
+	return good;
+}
+
+static bool is_standing(const struct cluster_share *site)
+{
+	return !site_can_rest(site);
+}
+
+static bool read_standing(struct expansion *e)
+{
+	return variable_add_all_sites(e, is_standing);
 }
 
 static bool add_address(struct expansion *e, const struct ipv4_prefix *address)
@@ -69,6 +91,20 @@ static bool read_shares(struct expansion *e)
 						     : variable_add(e, site->name);
 	}
 	return good;
+}
+
+/* A range, if a sandbox cannot list so many. */
+static bool read_ports(struct expansion *e)
+{
+	unsigned first = UINT16_MAX, last = 0;
+
+	if (e->cluster->share_count <= CAGE_PORTS_MAX)
+		return read_shares(e);
+	for (size_t i = 0; i < e->cluster->share_count; i++) {
+		first = MIN(first, e->cluster->share[i].port);
+		last = MAX(last, e->cluster->share[i].port);
+	}
+	return variable_add(e, arena_printf(e->arena, "%u-%u", first, last));
 }
 
 static bool read_node(struct expansion *e)
@@ -171,7 +207,8 @@ static const struct variable own_variables[] = {
 	{"gossip-port", OF_CLUSTER, FORM_PORT, .at = AT(gossip_port)},
 	{"default-share", OF_CLUSTER, FORM_VALUE, .read = read_default_share},
 	{"shares", OF_CLUSTER, FORM_LIST, .read = read_shares},
-	{"ports", OF_CLUSTER, FORM_LIST, .read = read_shares},
+	{"ports", OF_CLUSTER, FORM_LIST, .read = read_ports},
+	{"sites.standing", OF_CLUSTER, FORM_LIST, .read = read_standing},
 	{"sites", OF_CLUSTER, FORM_LIST, .read = read_shares},
 	{"address.", OF_CLUSTER, FORM_VALUE, .read = read_address},
 	{"nodes.", OF_CLUSTER, FORM_LIST, .read = read_nodes},
@@ -192,10 +229,11 @@ static const struct variable own_variables[] = {
 static const struct variable *find_in(const struct variable *table, const char *name)
 {
 	for (const struct variable *row = table; row && row->name; row++) {
-		const size_t length = strlen(row->name);
-		if (row->name[length - 1] == '.'
-			    ? strncmp(name, row->name, length) == 0 && name[length]
-			    : strcmp(name, row->name) == 0)
+		size_t same = 0;
+		while (name[same] && name[same] == row->name[same])
+			same++;
+		if (same > 0 && !row->name[same] &&
+		    (row->name[same - 1] == '.') == (name[same] != '\0'))
 			return row;
 	}
 	return NULL;
@@ -261,6 +299,7 @@ bool variable_read(const struct expander *expander, struct value *value)
 	struct expansion e = {.arena = expander->arena,
 			      .place = expander->place,
 			      .name = value->name,
+			      .instance = scope->instance,
 			      .node = context->name,
 			      .cluster = context->cluster,
 			      .self = context->self,

@@ -13,7 +13,8 @@ struct expansion {
 	struct arena *arena;
 	const struct place *place;
 	const char *name;
-	const char *node; /* this node's name; NULL: unknown */
+	const char *instance; /* %i; may be NULL */
+	const char *node;     /* this node's name; NULL: unknown */
 	const struct cluster *cluster;
 	const struct cluster_node *self;
 	const struct cluster_share *site; /* OF_SITE: the instance */
@@ -52,7 +53,9 @@ bool variable_add(struct expansion *e, const char *text); /* NULL: out of memory
 bool variable_add_number(struct expansion *e, uint64_t number);
 /* NAME=VALUE for an environment; nothing if the value is empty. */
 bool variable_add_assignment(struct expansion *e, const char *name, const char *value);
-/* The names of the sites that match. */
+/* The names of all sites that match. */
+bool variable_add_all_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site));
+/* Only those for which this node runs services now. */
 bool variable_add_sites(struct expansion *e, bool (*matches)(const struct cluster_share *site));
 
 /* For struct expand_scope, with a struct node_context (src/compile/load.h). */

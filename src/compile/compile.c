@@ -112,6 +112,37 @@ static size_t pool_members(struct loader *loader, struct source_file *file, cons
 	return members > 0 ? service_size_wanted(loader, name, members) : 0;
 }
 
+static bool name_all(struct loader *loader, uint16_t **list, size_t *count,
+		     struct dependency_names *names)
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < *count; i++)
+		good = words_add(loader->scratch, &names->words,
+				 loader->source->running->service[(*list)[i]].name);
+	*list = NULL;
+	*count = 0;
+	return good;
+}
+
+/* Takes a service as it runs, unless it depends on which sites are awake. */
+static bool reuse(struct loader *loader, struct source_file *file, const char *name,
+		  struct service_draft *draft)
+{
+	const struct config *running = loader->source->running;
+	const int index = running ? config_find(running, name) : -1;
+	struct service_def *def = &draft->def;
+
+	if (index < 0 || !source_file_load(loader, file) ||
+	    memmem(file->text, file->size, "%{shares", 8))
+		return false;
+	*def = running->service[index];
+	return def->kind != SERVICE_POOL && def->conflicts_count == 0 &&
+	       name_all(loader, &def->requires, &def->requires_count, &draft->requires) &&
+	       name_all(loader, &def->wants, &def->wants_count, &draft->wants) &&
+	       name_all(loader, &def->after, &def->after_count, &draft->after);
+}
+
 /* The index of the service of that name, read now if it was not yet; -1 when it cannot be:
  * reported. */
 static int need_service(struct assembly *assembly, const struct place *place, const char *name)
@@ -147,6 +178,9 @@ static int need_service(struct assembly *assembly, const struct place *place, co
 		service_fail(loader, draft);
 		return index;
 	}
+	if (reuse(loader, file, name, draft))
+		return index;
+	*draft = (struct service_draft){0};
 	size_t members = pool_members(loader, file, name);
 	if (members > 0)
 		return make_pool(assembly, place, file, name, instance, index, members);
@@ -380,9 +414,9 @@ static bool conflicts_possible(struct assembly *assembly, const struct config *c
 	bool good = true;
 	for (size_t i = 0; i < config->service_count; i++) {
 		struct service_def *def = &config->service[i];
-		bool marked[SERVICES_MAX] = {false};
 		if (def->conflicts_count == 0)
 			continue;
+		bool marked[SERVICES_MAX] = {false};
 		mark_required(config, i, marked);
 		for (size_t k = 0; k < def->conflicts_count; k++) {
 			if (!marked[def->conflicts[k]] || def->conflicts[k] == i)

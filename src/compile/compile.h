@@ -23,7 +23,12 @@ struct config_source {
 	const char *accounts;	  /* directory of passwd and group; NULL: /etc */
 	const char *cluster_file; /* in place of cluster.conf, beside it; NULL: that */
 	const struct cluster_reader *reader; /* required, except by config_load_boot() */
-	bool skip_cluster_files;	     /* as if cluster.conf and node.conf did not exist */
+	bool with_site_files;		     /* sites/NAME.conf count as part of cluster.conf */
+	/* Sites whose services are wanted although they can rest: AWAKE_LIST. NULL: the first one. */
+	const char *awake;
+	/* Only `awake` has changed since this one, which gives its cluster file and its services. */
+	const struct config *running;
+	bool skip_cluster_files; /* as if cluster.conf and node.conf did not exist */
 	/*
 	 * What only other modules can tell; NULL: not asked. Whether a built-in worker has that
 	 * name, and whether `seccomp =` words make a filter (no: the reason goes to `error`).

@@ -4,6 +4,7 @@
 #include <linux/securebits.h>
 #include <sched.h>
 #include <string.h>
+#include <stdio.h>
 
 /* Adds the bits of all words together. */
 static bool set_bits(const struct place *place, const struct words *words,
@@ -45,9 +46,14 @@ bool key_proc_subset(struct service_reader *reader, const struct place *place,
 
 bool key_port(const struct place *place, const char *word)
 {
-	int64_t port;
+	char first[8];
+	int64_t port = 1;
+	int length = 0;
 
-	return value_number(place, word, 1, 65535, &port);
+	if (sscanf(word, "%7[0-9]-%n", first, &length) == 1 && length > 0 &&
+	    !value_number(place, first, 1, 65535, &port))
+		return false;
+	return value_number(place, word + length, port, 65535, &port);
 }
 
 bool key_address_families(struct service_reader *reader, const struct place *place,

@@ -66,6 +66,8 @@ struct cluster {
 	struct in_addr gateway; /* default route of all nodes; 0: none */
 	struct cluster_timers timers;
 	bool strict_reads; /* a survivor waits until its peer cannot even read any more */
+	bool ports_by_user;
+	uint32_t idle_stop_ms; /* of sites that do not set it */
 	size_t node_count, address_count, voter_count;
 	struct cluster_node node[CLUSTER_NODES_MAX];
 	struct cluster_address address[CLUSTER_ADDRESSES_MAX];
@@ -75,6 +77,7 @@ struct cluster {
 	/* Only in a process that has parsed the file, so never in process 1: src/site/site.h. */
 	struct cluster_share *share, *certificates, *ssh;
 	size_t share_count;
+	struct site_index *index; /* may be NULL */
 	struct key_values *settings;
 };
 

@@ -310,6 +310,9 @@ static const struct codec_layout cluster = LAYOUT(
 	LOCAL(certificates),
 	LOCAL(ssh),
 	LOCAL(share_count),
+	LOCAL(index),
+	LOCAL(idle_stop_ms),
+	LOCAL(ports_by_user),
 	LOCAL(settings),
 );
 #undef T

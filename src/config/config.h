@@ -10,9 +10,11 @@
 #include "src/config/service.h"
 #include "src/syntax/report.h"
 
-#define SERVICES_MAX	 512
+#define SERVICES_MAX	 4096
 #define POOL_MEMBERS_MAX 64
-#define CLUSTER_COPY	 "cluster" /* src/init/cluster_copy.h */
+#define CLUSTER_COPY	 "cluster"	       /* src/init/cluster_copy.h */
+#define AWAKE_LIST	 CLUSTER_COPY "/awake" /* below the run directory: a site on each line */
+#define AWAKE_MAX	 500
 
 struct sysctl_def {
 	const char *name, *value; /* "fs.leases-enable", "0" */

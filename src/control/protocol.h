@@ -42,6 +42,7 @@ enum control_verb {
 	CONTROL_UNDRAIN, /* likewise */
 	CONTROL_CONFIRM, /* node: the peer that is off for certain */
 	CONTROL_DISCARD, /* node: this one, whose disk gives up what only it has */
+	CONTROL_WAKE,	 /* AWAKE_LIST has changed */
 	CONTROL_VERBS_END,
 };
 

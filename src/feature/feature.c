@@ -12,18 +12,18 @@ size_t feature_offset(const struct feature *feature, enum key_scope scope)
 
 	for (const struct feature *const *before = features; *before != feature; before++)
 		offset += ((*before)->keys[scope].bytes + align - 1) / align * align;
-	if (offset + feature->keys[scope].bytes > sizeof(struct key_values))
-		fatalx("the features' settings do not fit: enlarge struct key_values");
+	if (offset + feature->keys[scope].bytes >
+	    (scope == KEYS_SITE ? sizeof(struct site_values) : sizeof(struct key_values)))
+		fatalx("the features' settings do not fit: enlarge their struct");
 	return offset;
 }
 
-void *feature_settings(const struct feature *feature, enum key_scope scope,
-		       const struct key_values *settings)
+void *feature_settings(const struct feature *feature, enum key_scope scope, const void *settings)
 {
-	return (void *)(uintptr_t)(settings->bytes + feature_offset(feature, scope));
+	return (char *)(uintptr_t)settings + feature_offset(feature, scope);
 }
 
-void feature_set_defaults(enum key_scope scope, struct key_values *settings)
+void feature_set_defaults(enum key_scope scope, void *settings)
 {
 	for (const struct feature *const *feature = features; *feature; feature++) {
 		const struct feature_keys *keys = &(*feature)->keys[scope];

@@ -30,6 +30,11 @@ struct key_values {
 	_Alignas(max_align_t) unsigned char bytes[2048];
 };
 
+/* The same for KEYS_SITE. Many processes hold thousands of these. */
+struct site_values {
+	_Alignas(max_align_t) unsigned char bytes[512];
+};
+
 struct feature_keys {
 	const struct key *table; /* `at` of a row counts from the start of the feature's struct */
 	size_t bytes;		 /* of that struct */
@@ -63,9 +68,8 @@ extern const struct feature *const features[]; /* supervisor.c; ends with NULL *
 /* Where the feature's struct is in a struct key_values. Exits if the structs do not fit. */
 size_t feature_offset(const struct feature *feature, enum key_scope scope);
 /* The feature's struct. As with strchr(3), it is as writable as `settings` is. */
-void *feature_settings(const struct feature *feature, enum key_scope scope,
-		       const struct key_values *settings);
-void feature_set_defaults(enum key_scope scope, struct key_values *settings);
+void *feature_settings(const struct feature *feature, enum key_scope scope, const void *settings);
+void feature_set_defaults(enum key_scope scope, void *settings);
 
 /* NULL: no feature has one of that name. */
 const struct worker *feature_worker(const char *name);

@@ -39,11 +39,11 @@ static bool lower_limit(int resource, rlim_t most)
 
 static bool set_limits(void)
 {
-	/* When the machine runs out of memory, a refused reload is the cheapest loss. */
+	/* When the machine runs out of memory, a refused reload is a cheap loss. PHP (500) goes first: it takes a reload to stop a site. */
 	const int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
 	if (fd >= 0) {
-		(void)!write(fd, "1000", 4);
+		(void)!write(fd, "400", 3);
 		close(fd);
 	}
 /* The sanitizer reserves terabytes of address space. */

@@ -137,6 +137,13 @@ void instance_release(struct instance *instance)
 	struct supervisor *sv = instance->supervisor;
 	char name[CGROUP_NAME_BYTES];
 
+	/* Thousands of sites may come and go. A file without the site's name may be shared. */
+	for (size_t i = 0;
+	     instance->def->of_site && instance->def->pool < 0 && i < instance->def->template_count;
+	     i++)
+		if (strncmp(instance->def->template[i].path, "/run/", 5) == 0 &&
+		    strstr(instance->def->template[i].path, instance->def->instance))
+			unlink(instance->def->template[i].path);
 	standby_forget(instance);
 	main_process_over(instance);
 	ready_over(instance);
@@ -271,12 +278,16 @@ static int open_sockets(struct instance *instance, int *fds)
 	const struct service_def *def = instance->def;
 
 	for (size_t i = 0; i < def->listen_count; i++) {
-		fds[i] = listen_get(&instance->supervisor->sockets, &def->listen[i], def);
-		if (fds[i] < 0) {
+		errno = ENFILE;
+		const int fd = i < LISTEN_SOCKETS_MAX ? listen_get(&instance->supervisor->sockets,
+								   &def->listen[i], def)
+						      : -1;
+		if (fd < 0) {
 			snprintf(instance->reason, sizeof(instance->reason), "listen %s: %s",
 				 def->listen[i].text, strerror(errno));
 			return -1;
 		}
+		fds[i] = fd;
 	}
 	return 0;
 }

@@ -97,6 +97,7 @@ static int parse_options(int argc, char **argv, const struct config_source *base
 	*options = (struct options){
 		.source = {.directory = "/etc/supervisor",
 			   .reader = base->reader,
+			   .awake = "",
 			   .worker_known = base->worker_known,
 			   .filter_good = seccomp_known, /* made when there is time */
 			   .leave_out = true},

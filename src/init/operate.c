@@ -171,7 +171,8 @@ int supervise_learn(struct supervisor *sv, uint16_t index, int channel, bool for
 	return -1;
 }
 
-int supervise_signal(const struct instance *instance, int number)
+/* How many; -1 with errno. */
+static int signal_processes(const struct instance *instance, int number)
 {
 	if (instance->cgroup_fd >= 0)
 		return cgroup_signal(instance->cgroup_fd, number);
@@ -181,6 +182,26 @@ int supervise_signal(const struct instance *instance, int number)
 	if (kill(-instance->pid, number) == 0)
 		return 1;
 	return instance_signal(instance, number) < 0 ? -1 : 1;
+}
+
+void supervise_signal(const struct supervisor *sv, uint16_t index, int number, char *problem,
+		      size_t bytes)
+{
+	int signalled = 0;
+
+	problem[0] = '\0';
+	for (size_t i = 0; i < sv->count; i++) {
+		if (i != index && sv->node[i].pool != (int)index)
+			continue;
+		const int count = signal_processes(sv->instance[i], number);
+		if (count < 0)
+			snprintf(problem, bytes, "signal %d to %s: %s", number,
+				 sv->instance[i]->def->name, strerror(errno));
+		else
+			signalled += count;
+	}
+	if (signalled == 0 && problem[0] == '\0')
+		snprintf(problem, bytes, "%s has no process", sv->instance[index]->def->name);
 }
 
 static void lease_text(const struct supervisor *sv, const struct lease_view *lease, char *text,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <fcntl.h>
 
 #include "src/base/log.h"
 #include "src/init/cluster.h"
@@ -18,6 +19,7 @@
 #include "src/init/verify.h"
 #include "src/machine/machine.h"
 #include "src/process/admission.h"
+#include "src/base/small_file.h"
 
 static struct reload_outcome outcome; /* of the last attempt */
 
@@ -275,7 +277,9 @@ static void carry_out(struct supervisor *sv, const struct reload_plan *plan)
 
 	look_at_gone(sv, plan, true);
 	sv->config = plan->config;
-	cluster_copy_write(sv);
+	if (!old->cluster || !sv->config->cluster ||
+	    strcmp(old->cluster_text, sv->config->cluster_text) != 0)
+		cluster_copy_write(sv);
 	old->older = sv->retired;
 	sv->retired = old;
 	sv->reloads++;
@@ -414,6 +418,38 @@ int reload(struct supervisor *sv)
 {
 	begin();
 	return load(sv, false);
+}
+
+const char *reload_awake(struct supervisor *sv)
+{
+	static char awake[AWAKE_MAX * NAME_BYTES + 1];
+	static struct config_report report;
+	static struct reload_plan plan;
+	char path[PATH_MAX];
+
+	if (sv->goal != GOAL_RUN || !sv->config->cluster)
+		return "this node serves no sites";
+	snprintf(path, sizeof(path), "%s/" AWAKE_LIST, sv->run_dir);
+	small_file_read(AT_FDCWD, path, awake, sizeof(awake));
+	sv->source.awake = awake;
+	struct config_source source = sv->source;
+	source.running = sv->config;
+	source.pool_size = sv->pool_size;
+	source.leave_out = true; /* one site's problem must not keep the others from waking */
+	report.count = report.seen = 0;
+	struct config *config = compiler_load(&source, COMPILE_AT_RELOAD, &report);
+	cluster_catch_up(sv);
+	if (!config)
+		return report.latest;
+	report.count = 0;
+	reload_plan_make(sv, config, &plan, &report);
+	if (report.count > 0) {
+		config_free(config);
+		return report.latest;
+	}
+	carry_out(sv, &plan);
+	supervise_settle(sv);
+	return NULL;
 }
 
 static bool owed; /* a reload that was put off, and for which no client waits */

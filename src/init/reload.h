@@ -53,6 +53,11 @@ int reload_check(struct supervisor *supervisor, const char *with);
  * is touched: refused when the files were changed since they were loaded. A reload keeps the size.
  */
 int reload_scale(struct supervisor *supervisor, const char *pool, size_t members);
+/*
+ * Starts and stops the services of sites as AWAKE_LIST says. It leaves reload_outcome() alone.
+ * Returns NULL, or why nothing was changed.
+ */
+const char *reload_awake(struct supervisor *supervisor);
 const struct reload_outcome *reload_outcome(void);
 /* "restarted", … */
 const char *reload_change_name(enum reload_change what);

@@ -604,32 +604,17 @@ static void verified(void)
 		}
 }
 
-/* A pool stands for its members. */
 static void send_signal(struct client *client, const struct control_request *request,
 			uint16_t index)
 {
-	const struct supervisor *sv = server.supervisor;
-	const char *name = sv->instance[index]->def->name;
 	char text[CONTROL_TEXT_BYTES] = "";
-	int signalled = 0;
 
 	if (request->number < 1 || request->number >= NSIG) {
 		snprintf(text, sizeof(text), "no signal has the number %d", (int)request->number);
 		end(client, 2, text);
 		return;
 	}
-	for (size_t i = 0; i < sv->count; i++) {
-		if (i != index && sv->node[i].pool != (int)index)
-			continue;
-		int rc = supervise_signal(sv->instance[i], request->number);
-		if (rc < 0)
-			snprintf(text, sizeof(text), "signal %d to %s: %s", (int)request->number,
-				 sv->instance[i]->def->name, strerror(errno));
-		else
-			signalled += rc;
-	}
-	if (signalled == 0 && text[0] == '\0')
-		snprintf(text, sizeof(text), "%s has no process", name);
+	supervise_signal(server.supervisor, index, request->number, text, sizeof(text));
 	end(client, text[0] ? 1 : 0, text);
 }
 
@@ -705,6 +690,11 @@ static void serve(struct client *client, const struct control_request *request)
 	case CONTROL_SCALE:
 		reload_request(client, request, index);
 		break;
+	case CONTROL_WAKE: {
+		const char *problem = reload_awake(sv);
+		end(client, problem != NULL, problem ? problem : "");
+		break;
+	}
 	case CONTROL_SHUTDOWN:
 		shut_down(client, request);
 		break;

@@ -220,8 +220,9 @@ int supervise_reload(struct supervisor *supervisor, uint16_t index, char *why, s
  * kept until then (src/process/learn.h). */
 int supervise_learn(struct supervisor *supervisor, uint16_t index, int channel, bool force,
 		    char *why, size_t why_bytes);
-/* To all processes of a service; how many, -1 with errno. */
-int supervise_signal(const struct instance *instance, int number);
+/* To all processes of a service, or of a pool's members. `problem` is "" if it worked. */
+void supervise_signal(const struct supervisor *sv, uint16_t index, int number, char *problem,
+		      size_t bytes);
 /* One line: what it waits for, or how it ended; "" if there is nothing to say. Returns text. */
 const char *supervise_why(const struct supervisor *supervisor, uint16_t index, char *text,
 			  size_t text_bytes);

@@ -120,7 +120,7 @@ int listen_get(struct listen_table *table, const struct listen_def *def,
 		errno = ENAMETOOLONG;
 		return -1;
 	}
-	if (table->count == LISTEN_SOCKETS_MAX) {
+	if (table->count == LISTEN_TABLE_MAX) {
 		errno = ENFILE;
 		return -1;
 	}

@@ -12,7 +12,8 @@
 
 #include "src/config/service.h"
 
-#define LISTEN_SOCKETS_MAX 64
+#define LISTEN_SOCKETS_MAX 64 /* of one service */
+#define LISTEN_TABLE_MAX   2048
 #define LISTEN_TEXT_BYTES  160 /* "unix " + the longest socket path + NUL, rounded up */
 
 /* Keyed by the text of `listen =`. A zeroed table is an empty one. */
@@ -23,7 +24,7 @@ struct listen_table {
 		int fd;
 		int map;   /* of admission.h; -1: none */
 		bool used; /* asked for since listen_begin */
-	} socket[LISTEN_SOCKETS_MAX];
+	} socket[LISTEN_TABLE_MAX];
 };
 
 /*

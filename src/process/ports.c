@@ -1,6 +1,5 @@
 #include "src/process/ports.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -10,7 +9,7 @@
 
 #include "src/kernel/bpf.h"
 
-#define PER_PORT       3
+#define PER_PORT       5
 #define MAP_CALL_INSNS 9
 #define INSNS_MAX      (2 * CAGE_PORTS_MAX * PER_PORT + 32)
 
@@ -32,12 +31,16 @@ static void add_return(struct program *program, bool allowed)
 	add(program, BPF_INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0));
 }
 
-/* The end of it for these ports; they stand in the context in the network's order. */
+/* The end of it for these ports. Each word is a number, or FIRST-LAST. */
 static void add_ports(struct program *program, const struct words *ports, bool allowed)
 {
 	for (size_t i = 0; i < ports->count; i++) {
-		uint16_t port = htons((uint16_t)strtoul(ports->word[i], NULL, 10));
-		add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, PORT, 0, 2, port));
+		char *end = NULL;
+		const unsigned long first = strtoul(ports->word[i], &end, 10);
+		const unsigned long last = *end == '-' ? strtoul(end + 1, NULL, 10) : first;
+		add(program, BPF_INSN(BPF_ALU | BPF_MOV | BPF_X, BPF_REG_0, PORT, 0, 0));
+		add(program, BPF_INSN(BPF_ALU | BPF_SUB | BPF_K, BPF_REG_0, 0, 0, first));
+		add(program, BPF_INSN(BPF_JMP | BPF_JGT | BPF_K, BPF_REG_0, 0, 2, last - first));
 		add_return(program, allowed);
 	}
 }
@@ -88,8 +91,7 @@ static int count_connections(struct program *program, uint32_t most, int cgroup_
 /* The end of a program that allows the rest: a socket for that port needs room in the map. */
 static void add_count(struct program *program, uint32_t port, int map)
 {
-	add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, PORT, 0, MAP_CALL_INSNS + 3,
-			      htons((uint16_t)port)));
+	add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, PORT, 0, MAP_CALL_INSNS + 3, port));
 	add_map_call(program, map, BPF_FUNC_map_update_elem);
 	add(program, BPF_INSN(BPF_JMP | BPF_JEQ | BPF_K, BPF_REG_0, 0, 2, 0));
 	add_return(program, false);
@@ -103,6 +105,7 @@ static void write_program(struct program *program, const struct words *deny,
 
 	program->used = 0;
 	add(program, BPF_INSN(load, PORT, CONTEXT, offsetof(struct bpf_sock_addr, user_port), 0));
+	add(program, BPF_INSN(BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16));
 	add(program, BPF_INSN(load, TYPE, CONTEXT, offsetof(struct bpf_sock_addr, type), 0));
 	add_ports(program, deny, false);
 	if (only) {

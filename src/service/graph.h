@@ -22,7 +22,7 @@
 
 #include "src/service/life.h"
 
-#define GRAPH_SERVICES_MAX 512
+#define GRAPH_SERVICES_MAX 4096
 
 /* What does not change: indices into the same array. No cycles over requires, wants and after
  * together; none excludes what it requires, directly or through others; what is wanted stands

@@ -8,7 +8,8 @@
 #include "src/config/cluster.h"
 #include "src/feature/feature.h"
 
-#define CLUSTER_SHARES_MAX 64
+#define CLUSTER_SHARES_MAX 2000
+#define SITES_STANDING_MAX 64 /* without `idle-stop` */
 #define SITE_HOST_MAX	   64 /* of a section's name: ub-common-name, RFC 5280 */
 #define SITE_USER_MIN	   1000
 #define SITE_USER_MAX	   59999
@@ -22,6 +23,8 @@
  */
 #define CERTIFICATES ".certificates"
 #define SSH_KEYS     ".ssh"
+/* A web node has a site that can rest at /srv/.at-ADDRESS/SITE. */
+#define SITES_AT ".at-"
 
 enum site_suspension { SITE_SERVED, SITE_SUSPENDED, SITE_RESTORING, SITE_EMPTY };
 
@@ -31,12 +34,20 @@ struct cluster_share {
 	enum site_suspension suspended;
 	const char *host;		       /* its main host name; mostly the same */
 	const struct cluster_address *address; /* of role data */
-	bool nearest;	  /* each node has its own file server: cluster_share_address() */
-	uint32_t user;	  /* uid and gid that own its files and run its pages */
-	uint16_t port;	  /* TCP port of its PHP workers on each php node */
-	const char *only; /* the one role that may mount it; NULL: every client role */
+	bool nearest;	       /* each node has its own file server: cluster_share_address() */
+	uint32_t user;	       /* uid and gid that own its files and run its pages */
+	uint16_t port;	       /* TCP port of its PHP workers on each php node */
+	const char *only;      /* the one role that may mount it; NULL: every client role */
+	uint32_t idle_stop_ms; /* unused for so long, it rests; 0: never */
+	bool awake;	 /* in the compiler: its services run on this node, although it can rest */
+	uint64_t digest; /* of its settings */
 	uint16_t id;
-	struct key_values settings;
+	struct site_values settings;
+};
+
+/* A hash table of both names of all sites. An entry is twice the site's id, plus 1 for `section`. */
+struct site_index {
+	uint16_t entry[8192];
 };
 
 /*
@@ -50,6 +61,18 @@ bool site_name(const char *text, char name[NAME_BYTES]);
  * the same port, which cluster_parse() refuses.
  */
 uint16_t cluster_share_port(const char *name);
+/* The default with `ports = by-user`. */
+uint16_t site_port_of_user(uint32_t user);
+/* Enters `name` or `section` of the site into the index, or returns the site that has that name. */
+const struct cluster_share *site_index_add(const struct cluster *cluster,
+					   const struct cluster_share *site, const char *name);
+bool site_can_rest(const struct cluster_share *site);
+/*
+ * Sets inode[i] for the sites that have an entry NAME + `ending` in the directory, and 0 for the
+ * others. It reads no inode, each of which costs a lock of the cluster. -1 with errno.
+ */
+int sites_listed(const struct cluster *cluster, int at, const char *path, const char *ending,
+		 ino_t inode[CLUSTER_SHARES_MAX]);
 /* NULL: no such site. */
 const struct cluster_share *cluster_find_share(const struct cluster *cluster, const char *name);
 bool cluster_any_site(const struct cluster *cluster,

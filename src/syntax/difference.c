@@ -1,6 +1,7 @@
 #include "src/syntax/difference.h"
 
 #include <string.h>
+#include <stdlib.h>
 
 #include "src/syntax/lines.h"
 
@@ -9,6 +10,7 @@ struct side {
 	size_t count;
 	struct said {
 		const char *section, *line;
+		int place;
 		bool both; /* the other side has it, too */
 	} * said;
 };
@@ -20,7 +22,9 @@ static bool add(struct arena *arena, struct side *side, const char *section, con
 	if (!said || !line)
 		return false;
 	side->said = said;
-	side->said[side->count++] = (struct said){.section = section, .line = line};
+	side->said[side->count] =
+		(struct said){.section = section, .line = line, .place = (int)side->count};
+	side->count++;
 	return true;
 }
 
@@ -44,18 +48,55 @@ static void read_side(struct arena *arena, const struct difference_text *from, s
 	}
 }
 
-/* Each line has one partner at most: the same key may be there several times. */
-static void pair(struct side *old, struct side *new)
+static int compare(const struct said *a, const struct said *b)
 {
-	for (size_t i = 0; i < new->count; i++) {
-		for (size_t j = 0; j < old->count && !new->said[i].both; j++) {
-			if (old->said[j].both ||
-			    strcmp(old->said[j].section, new->said[i].section) != 0 ||
-			    strcmp(old->said[j].line, new->said[i].line) != 0)
-				continue;
-			old->said[j].both = new->said[i].both = true;
-		}
+	const int order = strcmp(a->section, b->section);
+
+	return order ? order : strcmp(a->line, b->line);
+}
+
+static int by_place(const void *a, const void *b)
+{
+	return ((const struct said *)a)->place - ((const struct said *)b)->place;
+}
+
+static int by_text(const void *a, const void *b)
+{
+	const int order = compare(a, b);
+
+	return order ? order : by_place(a, b);
+}
+
+static void sort(struct side *side, int (*order)(const void *, const void *))
+{
+	if (side->count > 0)
+		qsort(side->said, side->count, sizeof(*side->said), order);
+}
+
+static void keep_unpaired(struct side *side)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < side->count; i++)
+		if (!side->said[i].both)
+			side->said[kept++] = side->said[i];
+	side->count = kept;
+	sort(side, by_place);
+}
+
+/* Each line has one partner at most: the same key may be there several times. */
+static void drop_pairs(struct side *old, struct side *new)
+{
+	sort(old, by_text);
+	sort(new, by_text);
+	for (size_t i = 0, j = 0; i < old->count && j < new->count;) {
+		const int order = compare(&old->said[i], &new->said[j]);
+		old->said[i].both = new->said[j].both = order == 0;
+		i += order <= 0;
+		j += order >= 0;
 	}
+	keep_unpaired(old);
+	keep_unpaired(new);
 }
 
 struct telling {
@@ -69,7 +110,7 @@ static void tell(struct telling *telling, const struct side *side, const char *s
 {
 	for (size_t i = 0; i < side->count; i++) {
 		const struct said *said = &side->said[i];
-		if (said->both || strcmp(said->section, section) != 0)
+		if (strcmp(said->section, section) != 0)
 			continue;
 		if (*section && said->line != section && strcmp(telling->section, section) != 0 &&
 		    strcmp(said->line, section) != 0)
@@ -83,7 +124,7 @@ static void tell(struct telling *telling, const struct side *side, const char *s
 /* Whether the section begins with that line of the side: each is told once. */
 static bool is_first(const struct side *side, size_t at)
 {
-	for (size_t i = 0; i < at; i++)
+	for (size_t i = at; i-- > 0;)
 		if (strcmp(side->said[i].section, side->said[at].section) == 0)
 			return false;
 	return true;
@@ -106,7 +147,7 @@ size_t difference(const struct difference_text *old, const struct difference_tex
 
 	read_side(&arena, old, &before);
 	read_side(&arena, new, &after);
-	pair(&before, &after);
+	drop_pairs(&before, &after);
 	for (size_t i = 0; i < before.count; i++) {
 		if (!is_first(&before, i))
 			continue;

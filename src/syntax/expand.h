@@ -20,7 +20,7 @@
 
 #include "src/syntax/lines.h"
 
-#define TEMPLATE_BYTES_MAX (1024u * 1024u) /* of an expanded template file */
+#define TEMPLATE_BYTES_MAX (8u * 1024u * 1024u) /* of an expanded template file */
 
 #define VARIABLE_BYTES 96 /* between the braces */
 

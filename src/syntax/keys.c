@@ -10,10 +10,11 @@
 
 bool key_is_named(const struct key *key, const char *name)
 {
-	const size_t length = strcspn(key->name, "*");
+	const char *own = key->name;
 
-	return strncmp(key->name, name, length) == 0 &&
-	       (key->name[length] == '*' || name[length] == '\0');
+	for (; *own && *own != '*' && *own == *name; own++)
+		name++;
+	return *own == '*' || *own == *name;
 }
 
 static const char *name_at(size_t index, const void *table)

@@ -31,8 +31,8 @@
 #define ALPHANUMERIC	   SMALL_ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 #define LINE_BYTES_MAX (64u * 1024u)
-#define FILE_BYTES_MAX (256u * 1024u)
-#define LINE_WORDS_MAX 1024u
+#define FILE_BYTES_MAX (1000u * 1024u)
+#define LINE_WORDS_MAX 4096u
 
 /* Where a value stands, for messages. */
 struct place {

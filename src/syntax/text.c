@@ -18,8 +18,8 @@ static size_t character(const char *text, size_t size)
 static bool text_clean(const char *text, size_t size, size_t *offset)
 {
 	for (size_t at = 0; at < size;) {
-		size_t length = character(text + at, size - at);
 		const unsigned char c = (unsigned char)text[at];
+		const size_t length = c < 0x80 ? 1 : character(text + at, size - at);
 		if (length == 0 || (c < 0x20 && c != '\t' && c != '\n') || c == 0x7f) {
 			*offset = at;
 			return false;
@@ -117,7 +117,9 @@ size_t text_false_quote(const char *text, size_t size, enum false_quote kind)
 		[FALSE_QUOTE_DOUBLE] = {"\xe2\x80\x9c", "\xe2\x80\x9d", "\xe2\x80\x9e"},
 		[FALSE_QUOTE_GUILLEMET] = {"\xc2\xab", "\xc2\xbb"},
 	};
-	return begins_with_one(text, size, quotes[kind]);
+	return size == 0 || (unsigned char)text[0] < 0x80
+		       ? 0
+		       : begins_with_one(text, size, quotes[kind]);
 }
 
 bool text_has_false_quotes(const char *text)

@@ -17,12 +17,14 @@
 #include "src/config/config.h"
 #include "src/service/notify_message.h"
 #include "src/syntax/file.h"
+#include "src/clusterfile/excerpt.h"
 
 #define CONFIG_DIRECTORY "/etc/supervisor"
 #define REASON_BYTES	 120
 
 /* What was read from files: now, and before the last worker_reload(). */
 static struct arena arena, arena_before;
+static const char *only_site; /* NULL: all sites are needed; "": none */
 
 /* A whole configuration file in the arena; NULL with errno. */
 static char *read_config(const char *path, size_t *size)
@@ -146,7 +148,16 @@ static bool find_self(struct worker_context *context, const char *name)
 	return context->self;
 }
 
-void worker_load(struct worker_context *context)
+static const struct cluster *parse(const char *path, const char *text, size_t size,
+				   struct config_report *report)
+{
+	const struct cluster *cluster =
+		only_site ? cluster_parse_excerpt(&arena, text, only_site) : NULL;
+
+	return cluster ? cluster : cluster_parse(&arena, path, text, size, report);
+}
+
+static void load(struct worker_context *context)
 {
 	static struct config_report report;
 	static char own_name[NAME_BYTES];
@@ -158,7 +169,7 @@ void worker_load(struct worker_context *context)
 	char *text = read_cluster(path, &size);
 	if (!text)
 		fatal("read %s", path);
-	context->cluster = cluster_parse(&arena, path, text, size, &report);
+	context->cluster = parse(path, text, size, &report);
 	exit_if_wrong(&report);
 	if (!context->cluster)
 		fatalx("read %s: out of memory", path);
@@ -172,6 +183,18 @@ void worker_load(struct worker_context *context)
 	}
 	if (!find_self(context, name))
 		fatalx("%s has no [node %s], which this node is", path, name);
+}
+
+void worker_load(struct worker_context *context)
+{
+	only_site = NULL;
+	load(context);
+}
+
+void worker_load_only(struct worker_context *context, const char *site)
+{
+	only_site = site ? site : "";
+	load(context);
 }
 
 bool worker_reload(struct worker_context *context)
@@ -188,7 +211,7 @@ bool worker_reload(struct worker_context *context)
 	arena = (struct arena){0};
 	char *text = read_cluster(path, &size);
 	if (text)
-		now.cluster = cluster_parse(&arena, path, text, size, &report);
+		now.cluster = parse(path, text, size, &report);
 	if (now.cluster && find_self(&now, name)) {
 		*context = now;
 		return true;

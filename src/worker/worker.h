@@ -33,6 +33,9 @@ struct worker_context {
 /* Reads cluster.conf as the environment says; exits with 1 and every finding printed when it is
  * wrong. node.conf is opened only if the environment does not say which node this is. */
 void worker_load(struct worker_context *context);
+/* The same, but faster: sites other than the first and that one (may be NULL) may be missing. This
+ * also holds after worker_reload(). */
+void worker_load_only(struct worker_context *context, const char *site);
 /* Reads cluster.conf again, for a worker that runs. False: it is wrong, or this node is not in it,
  * which is said; all stays as it was. What the context held before is there until the next call. */
 bool worker_reload(struct worker_context *context);

@@ -22,11 +22,13 @@ class Blogger(Browser):
         assert status == 201, (what, status, body)
         return json.loads(body)
 
+    def post(self, **fields):
+        return self._make("posts", json.dumps({"status": "publish", **fields}).encode(), "application/json")
+
     def publish(self, title, text, picture):
         """The addresses of the post and of its picture."""
         media = self._make("media", picture, "image/png", **{"Content-Disposition": f'attachment; filename="{title}.png"'})
         assert self.ask(media["media_details"]["sizes"]["thumbnail"]["source_url"])[0] == 200
-        post = {"title": title, "content": f'<p>{text}</p><img src="{media["source_url"]}">', "status": "publish"}
-        link = self._make("posts", json.dumps(post).encode(), "application/json")["link"]
+        link = self.post(title=title, content=f'<p>{text}</p><img src="{media["source_url"]}">')["link"]
         assert link == f"{self.top}{title}/"
         return link, media["source_url"]

@@ -33,8 +33,9 @@ class Visitor:
     @contextlib.contextmanager
     def in_a_page(self, then=""):
         mark = self.site.path(SHARE, f"{self.id}.held")
+        seen = self.site.inside(mark)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            page = pool.submit(self.run, f"touch('{mark}'); while (file_exists('{mark}')) usleep(5000); {then}")
+            page = pool.submit(self.run, f"touch('{seen}'); while (file_exists('{seen}')) usleep(5000); {then}")
             wait_for("the page has its session", mark.exists)
             try:
                 yield
@@ -124,5 +125,5 @@ def test_a_site_may_keep_them_in_its_own_way(site, way):  # noqa: F811
 
 
 def test_a_site_may_keep_its_pages_from_their_folder(site):  # noqa: F811
-    site.file(SHARE, "confined/.user.ini", f"open_basedir = {site.path(SHARE, 'confined')}\n")
+    site.file(SHARE, "confined/.user.ini", f"open_basedir = {site.inside(site.path(SHARE, 'confined'))}\n")
     assert Visitor(site, folder="confined/").run("") == {"n": 0}

@@ -16,6 +16,7 @@ import urllib.parse
 import pytest
 
 import test_sandbox
+from front import both_ways
 from supervised import wait_for
 from test_web_server import CLUSTER, TELL, Site, pytestmark  # noqa: F401
 
@@ -76,7 +77,7 @@ def link(site, share, name, target):
     path = site.path(share) / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.unlink(missing_ok=True)
-    path.symlink_to(target)
+    path.symlink_to(site.inside(target))
 
 
 def url(name):
@@ -89,9 +90,9 @@ def fill(site):
     wait_for("the passwords are read", lambda: site.enter("/members/plain.txt", "anna:secret").status == 200)
 
 
-@pytest.fixture(scope="module")
-def site():
-    with Site(SITES) as running:
+@both_ways
+def site(request):
+    with request.param(SITES) as running:
         fill(running)
         yield running
 
@@ -194,7 +195,7 @@ def test_the_path_of_a_certificate_authority_gives_tokens_and_nothing_else(site)
 
 
 def test_a_link_gives_nothing_from_outside_its_site(site):
-    outside = pathlib.Path(site.place, "passwords", "key.pem")
+    outside = site.in_run("passwords/key.pem")
     outside.write_text(SECRET)
     put(site, "b.example", "settings.txt", SECRET)
     neighbour = site.path("b.example")
@@ -313,4 +314,4 @@ def test_an_early_error_gets_the_page_of_its_own_site(site):
         with socket.create_connection(("127.0.0.1", site.port), 60, ("127.0.0.9", 0)) as connection:
             connection.sendall(asked + request + b"\r\n")
             responses = connection.makefile("rb").read()
-        assert (b" of a.example" in responses, own in responses) == (False, True), request
+        assert (b" of a.example" in responses, own in responses.replace(b"400 Bad Request</title>", b"Error 400")) == (False, True), request

@@ -5,9 +5,10 @@ import subprocess
 
 import pytest
 
+from front import both_ways
 from supervised import BINARY, wait_for
 from test_web_guards import put
-from test_web_server import CLUSTER, Site, pytestmark  # noqa: F401
+from test_web_server import CLUSTER, pytestmark  # noqa: F401
 
 KEYS = {"a": "", "b": "user = 1001\nrewrite = front-controller\nrate-limit = /search 3/24h\nlogin-limit = 3/24h\npassword = /staff /.staff",
         "c": "rate-limit = / 1/24h", "d": "login-limit = none", "e": "rate-limit = *.php 1/s"}
@@ -15,9 +16,9 @@ SITES = CLUSTER[:CLUSTER.index("[share a.example]")] + "".join(
     f"[site {name}.example]\naddress = nfs\nport = {{port_{name}}}\n{keys}\n" for name, keys in KEYS.items())
 
 
-@pytest.fixture(scope="module")
-def site():
-    with Site(SITES) as running:
+@both_ways
+def site(request):
+    with request.param(SITES) as running:
         for name in "abd":
             for script in ("blog/wp-login.php", "xmlrpc.php"):
                 put(running, f"{name}.example", script, "<?php")

@@ -11,9 +11,10 @@ import socket
 
 import pytest
 
+from front import both_ways
 from supervised import wait_for
 from test_web_guards import put
-from test_web_server import CLUSTER, TELL, Site, pytestmark  # noqa: F401
+from test_web_server import CLUSTER, TELL, pytestmark  # noqa: F401
 
 SITES = CLUSTER[:CLUSTER.index("[share a.example]")] + """[share a.example]
 address = nfs
@@ -50,9 +51,9 @@ echo json_encode([hash_file('sha256', 'php://input'), $_SERVER['CONTENT_LENGTH']
 """
 
 
-@pytest.fixture(scope="module")
-def site():
-    with Site(SITES) as running:
+@both_ways
+def site(request):
+    with request.param(SITES) as running:
         yield running
 
 
@@ -171,7 +172,7 @@ def test_a_site_with_too_many_requests_gets_the_errors_itself(site, count, asked
     os.truncate(site.path("d.example", "large.bin"), 1 << 30)
     with waiting_clients(site, count, asked):
         wait_for("the site is full", lambda: site.ask("/name.txt", "d.example").status == 503)
-        assert site.ask("/name.txt", "d.example").getheader("Connection") == "close"
+        assert site.front or site.ask("/name.txt", "d.example").getheader("Connection") == "close"
         assert site.tell("/", host="a.example")["script"] == "index.php"
         wait_for("why names it", lambda: "d.example had too many requests" in site.supervised.ctl("why").stdout)
         (site.path("d.example") / "hang").unlink()
@@ -195,6 +196,8 @@ def test_requests_that_have_ended_do_not_count(site):
 
 def test_a_configuration_counts_only_after_lighttpd_has_tried_it(site):
     """700 closed paths once made a pattern that stopped lighttpd on both web nodes."""
+    if site.front:
+        pytest.skip("the same with nginx in front")
     s = site.supervised
     cluster, template = pathlib.Path(s.config, "cluster.conf"), pathlib.Path(s.config, "services/lighttpd/lighttpd.conf.in")
     running = pathlib.Path(site.place, "lighttpd/lighttpd.conf")

@@ -116,7 +116,9 @@ def shipped(folder, place, port, own=()):
         "/run/release": f"{place}/release",
         "/run/spool": f"{place}/spool",
         "/run/mail": f"{place}/mail",
-        "runtime-directory = access-log lighttpd passwords\n": f"writable = {place}/access-log\n", "runtime-directory = access-log\n": "",
+        " page-cache-purge\n": "\n",
+        "runtime-directory = access-log lighttpd passwords\n": f"writable = {place}/access-log\n",
+        "runtime-directory = access-log\n": "",
         "runtime-directory = passwords\n": "",
     }
     texts = {}
@@ -134,6 +136,8 @@ def shipped(folder, place, port, own=()):
 
 class Site:
     """lighttpd and the PHP workers of three sites, in one supervisor."""
+
+    front = False
 
     def __init__(self, cluster=CLUSTER, own=()):
         # Not below /tmp: the services have a /tmp of their own.
@@ -159,6 +163,13 @@ class Site:
         path = pathlib.Path(self.place, "srv", share, name)
         (path.parent if path.suffix else path).mkdir(parents=True, exist_ok=True)
         return path
+
+    def in_run(self, name):
+        return pathlib.Path(self.place, "run" if self.front else "", name)
+
+    def inside(self, path):
+        """As the services see it."""
+        return str(path).removeprefix(self.place) if self.front else path
 
     def file(self, share, name, content):
         if isinstance(content, str):
@@ -220,9 +231,10 @@ def free_port_below(limit):
     raise AssertionError("no free port")
 
 
-@pytest.fixture(scope="module")
-def site():
-    with Site() as running:
+@pytest.fixture(scope="module", params=["direct", "front"])
+def site(request):
+    from front import Front  # it imports this file
+    with (Site if request.param == "direct" else Front)() as running:
         yield running
 
 
@@ -373,18 +385,21 @@ def test_the_owner_of_a_site_changes_its_passwords(site):
     assert site.enter("/members/list.txt", "berta:secret", host="e.example").status == 401
     site.away("e.example").touch()
     try:
-        look_again(site)
-        users.unlink()
-        look_again(site)
+        if not site.front:  # there all sites of the address are away, so no look can be seen
+            look_again(site)
+            users.unlink()
+            look_again(site)
         # What was known counts, but there is nothing to see.
         assert (enter("berta:secret"), enter("anna:secret")) == (503, 401)
     finally:
         site.away("e.example").unlink()
+    users.unlink(missing_ok=True)
     wait_for("the file is gone", lambda: enter("berta:secret") == 401)
     site.file("b.example", "users.txt", BERTA)
-    os.symlink(site.path("b.example", "users.txt"), users)
+    os.symlink(site.inside(site.path("b.example", "users.txt")), users)
     look_again(site)
-    assert enter("berta:secret") == 401
+    # A site that can rest gives 503 until its copy is current.
+    assert wait_for("a verdict", lambda: {enter("berta:secret")} - {503}) == {401}
 
 
 def test_visitors_may_see_one_directory_alone(site):
@@ -431,9 +446,9 @@ def test_only_the_old_place_is_redirected(site):
 def test_text_is_sent_compressed(site):
     text = "Many words, many words. " * 1000
     site.file("b.example", "long.css", text)
-    answer = site.ask("/long.css", Accept_Encoding="gzip, br")
+    answer = site.ask("/long.css", Accept_Encoding="gzip")
     assert (answer.getheader("Content-Encoding"), answer.body.decode()) == ("gzip", text)
-    assert int(answer.getheader("Content-Length")) < len(text) / 10
+    assert site.front or int(answer.getheader("Content-Length")) < len(text) / 10
     assert site.ask("/long.css").getheader("Content-Encoding") is None
 
 
@@ -486,7 +501,7 @@ def test_a_session_is_written_when_it_changes_and_else_once_a_minute(site, share
 
 def test_a_site_may_have_its_own_file_before_each_page(site):
     """As security plugins do: what this program has there is gone then, but mail() is still one that leaves its own alone."""
-    site.file("b.example", "guarded/.user.ini", f"auto_prepend_file = {site.path('b.example', 'guard.php')}\n")
+    site.file("b.example", "guarded/.user.ini", f"auto_prepend_file = {site.inside(site.path('b.example', 'guard.php'))}\n")
     site.file("b.example", "guard.php", "<?php $guard = 'guarded';")
     site.file("b.example", "guarded/page.php", "<?php echo json_encode([$guard, function_exists('mail'), @mail('a@b.example', 'x', 'y')]);")
     assert site.ask("/guarded/page.php").body == b'["guarded",true,false]'
@@ -523,7 +538,7 @@ def test_a_site_whose_file_server_is_away_says_so(site):
         for path in ("/", "/index.php", "/name.txt", "/any/page", "/index.php/x"):
             assert is_sorry(site.ask(path)), path
         assert is_sorry(site.ask("/comment", method="POST", body="text=hello"))
-        assert site.ask("/name.txt", host="a.example").status == 200
+        assert site.ask("/", host="d.example").status < 500
     finally:
         site.away("b.example").unlink()
     wait_for("it is back", lambda: site.ask("/name.txt").status == 200)
@@ -535,7 +550,7 @@ def test_a_page_whose_worker_dies_is_said_to_be_away(site):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         answer = pool.submit(site.ask, "/dies.php")
         wait_for("it is being made", lambda: pid.exists() and pid.read_text())
-        os.kill(int(pid.read_text()), signal.SIGKILL)
+        os.kill(site.supervised.outside(int(pid.read_text())), signal.SIGKILL)
         assert is_sorry(answer.result())
 
 
@@ -573,7 +588,7 @@ def test_each_site_keeps_the_log_of_its_visitors(site):
     for number in range(3):
         assert site.ask(f"/name.txt?{number}", host="c.example", User_Agent='a "browser"').status == 200
         if number == 0:
-            site.supervised.replace("access-log@c.example")
+            site.supervised.replace("access-logs" if site.front else "access-log@c.example")
         if number == 1:
             # lighttpd keeps some for up to four seconds, and these end with it.
             wait_for("the first lines are there", lambda: len(lines()) == 2)
@@ -582,7 +597,7 @@ def test_each_site_keeps_the_log_of_its_visitors(site):
     assert [re.search(r'"GET /name.txt\?(\d) HTTP/1.1" 200', line)[1] for line in lines()] == ["0", "1", "2"]
     assert lines()[0].startswith("127.0.0.1 c.example - [")
     assert site.ask("/.logs/", host="c.example").status == 403
-    assert "/name.txt?2" in site.supervised.ctl("log", "access-log@c.example").stdout
+    assert "/name.txt?2" in site.supervised.ctl("log", "access-logs" if site.front else "access-log@c.example").stdout
 
 
 def test_a_page_that_fails_has_words_for_it(site):

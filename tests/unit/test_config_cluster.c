@@ -569,12 +569,12 @@ static const struct refused refused[] = {
 	ROW(TOP NODES NFS_A "[share a]\naddress = nfs-a\nport = 9001\n"
 			    "[share b]\naddress = nfs-a\nport = 9001\n",
 	    "c:24: port: found 9001, given or made from the name, as of site a, expected ports to "
-	    "differ"),
+	    "differ; set `port`, or `ports = by-user` at the top"),
 	ROW(TOP NODES NFS_A
 	    "[share site30.example]\naddress = nfs-a\n[share site100.example]\naddress = nfs-a\n",
 	    "c:23: port: found 21653, given or made from the name, as of site site30.example, "
 	    "expected ports to "
-	    "differ"),
+	    "differ; set `port`, or `ports = by-user` at the top"),
 	ROW(ON_A "workers = 0\n", "c:23: workers: found \"0\", expected a number from 1 to 64"),
 	ROW(ON_A "memory = 1M\n", "c:23: memory: found \"1M\", expected 16M to 64G"),
 	ROW(ON_A "upload = 3G\n", "c:23: upload: found \"3G\", expected 1M to 2G"),

@@ -349,8 +349,8 @@ static void sites_are_reached_by_their_names_from_inside(void **state)
 	struct config *config = config_good("t", "data1");
 	const struct service_def *names = config_service(config, "names");
 	assert_non_null(strstr(names->template[0].text, "127.0.0.1\tlocalhost\n"));
-	assert_non_null(strstr(names->template[0].text, "\n10.77.0.100\ta.example www.a.example\n"
-							"10.77.0.100\tb.example www.b.example\n"));
+	assert_non_null(strstr(names->template[0].text, "\n10.77.0.100\tb.example www.b.example\n"
+							"10.77.0.100\ta.example www.a.example\n"));
 	assert_non_null(strstr(names->template[1].text, "\nnameserver 10.77.0.254\n"));
 	config_free(config);
 }

@@ -771,7 +771,7 @@ static void a_senseless_file_is_refused(void **state)
 static void lines_and_files_are_bounded(void **state)
 {
 	(void)state;
-	static char text[300 * 1024];
+	static char text[1024 * 1024];
 	config_file("profiles/t.profile", "services = s\n");
 	size_t used = (size_t)snprintf(text, sizeof(text), "start = /bin/x\ndescription = ");
 	memset(text + used, 'a', LINE_BYTES_MAX);
@@ -783,7 +783,7 @@ static void lines_and_files_are_bounded(void **state)
 	memset(text, '\n', sizeof(text) - 1);
 	config_file("services/s.service", text);
 	config_refused(__LINE__, config_try("t", NULL),
-		       "services/s.service: found 307199 bytes, expected at most 262144");
+		       "services/s.service: found 1048575 bytes, expected at most 1024000");
 }
 
 static void every_mistake_is_shown(void **state)

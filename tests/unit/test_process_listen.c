@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -287,10 +288,14 @@ static void test_limits(void **state)
 	assert_int_equal(listen_get(&table, &def, &root_service), -1);
 	assert_int_equal(errno, ENAMETOOLONG);
 
-	for (int i = 0; i < LISTEN_SOCKETS_MAX + 1; i++) {
+	struct rlimit files;
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+	files.rlim_cur = files.rlim_max;
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+	for (int i = 0; i < LISTEN_TABLE_MAX + 1; i++) {
 		snprintf(text, sizeof(text), "tcp %d", i);
 		int fd = listen_get(&table, &def, &root_service);
-		assert_true(i < LISTEN_SOCKETS_MAX ? fd >= 0 : fd == -1 && errno == ENFILE);
+		assert_true(i < LISTEN_TABLE_MAX ? fd >= 0 : fd == -1 && errno == ENFILE);
 	}
 	listen_begin(&table);
 	listen_end(&table);

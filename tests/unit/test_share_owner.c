@@ -68,7 +68,7 @@ static void expect(const char *name, uid_t user, gid_t group, mode_t mode)
 static int run(const char *name, uid_t user)
 {
 	int fd = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = own(fd, user, WEB);
+	int rc = owner_change(fd, user, WEB);
 	close(fd);
 	return rc;
 }

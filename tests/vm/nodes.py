@@ -164,16 +164,36 @@ class Cluster:
                 ssh.bind(("127.0.0.1", probe.getsockname()[1] + recipe.SSH_ABOVE))
                 self.port = probe.getsockname()[1]
 
-    def up_with(self, app):
+    def up_with(self, app, *options):
         """An application in place of the tests' site, installed if it has an installer."""
         self.choose_port()
-        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", "up", timeout=UP_S)
+        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", *options, "up", timeout=UP_S)
         self.wait_home(600)
 
     def up(self, *options):
         self.choose_port()
         self.database = "--database" in options
         return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *options, "up", timeout=UP_S)
+
+    def wait_seeds(self):
+        """Until the last site has its files."""
+        for node in of_role("data"):
+            wait_for(f"{node}'s seeds", lambda node=node: self.service(node, "share-files")["why"] == "nothing to do" or time.sleep(3), UP_S)
+
+    def cluster_file(self):
+        """As the demo has written it."""
+        with open(os.path.join(self.state.cluster, "cluster.conf"), encoding="ascii") as file:
+            return file.read()
+
+    def apply(self, text):
+        path = os.path.join(self.directory, "applied.conf")
+        with open(path, "w", encoding="ascii") as file:
+            file.write(text)
+        return self.demo("apply", path, timeout=UP_S)
+
+    def password(self):
+        """Of the application's admin."""
+        return recipe.application.password(os.path.join(self.state.cluster, "password"))
 
     def reset(self):
         if os.path.exists(self.state.path):

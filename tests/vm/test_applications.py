@@ -49,7 +49,7 @@ def test_wordpress(measured):
     with own_machines("wordpress") as cluster:
         cluster.up_with("wordpress")
         writer = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
-        writer.log_in(recipe.application.USER, recipe.application.password(os.path.join(cluster.state.cluster, "password")))
+        writer.log_in(recipe.application.USER, cluster.password())
         writer.choose_permalinks()
         for site, version in (("wordpress.example", "8.4"), ("b.example", "8.2")):
             assert cluster.process_status("php1", cluster.service("php1", f"php-cgi@{site}")["pid"])["Name"] == f"php-cgi{version}"

@@ -88,6 +88,20 @@ def test_changes_are_seen_whatever_becomes_of_who_tells_them(sticky, tmp_path):
     wait_for("a dead machine is not missed for ever", lambda: asks_nothing(sticky))
     is_seen(sticky, 5)
 
+    def drops_and_silences():
+        return (sticky.read("php1", "/proc/vmstat").partition("drop_slab")[2].split()[0],
+                sticky.do("php1", "log", "hear-changes").count("no longer tells"))
+
+    # Neither its return nor a new site costs the cache. On a slow host, a data node may stall and cost it.
+    before = drops_and_silences()
+    sticky.demo("start", "data1")
+    sticky.wait_home()
+    sticky.apply(sticky.cluster_file() + "[site c.example]\naddress = nfs-a\nuser = 1003\n")
+    sticky.wait_ready()
+    after = drops_and_silences()
+    assert after[0] == before[0] or after[1] > before[1]
+    is_seen(sticky, 8)
+
     with open(os.path.join(sticky.state.cluster, "cluster.conf"), encoding="ascii") as file:
         (tmp_path / "cluster.conf").write_text(file.read().replace("balance = sticky", ""))
     sticky.demo("apply", str(tmp_path / "cluster.conf"))

@@ -1,0 +1,11 @@
+/* Sites with `idle-stop` have services on a php node only while they are used: docs/MANY-SITES.md. */
+#ifndef SUPERVISOR_SERVICES_WAKE_FEATURE_H
+#define SUPERVISOR_SERVICES_WAKE_FEATURE_H
+
+#include "src/feature/feature.h"
+
+extern const struct feature wake_feature;
+
+int wake_worker(int argc, char **argv);
+
+#endif

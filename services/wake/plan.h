@@ -1,0 +1,45 @@
+/*
+ * Which sites are awake. Pure.
+ *
+ * 1. A site that is wanted wakes if there is room. The one that has waited longest is first, and a
+ *    client comes before a scheduled task.
+ * 2. There is room while the node keeps its reserve of memory, with something set aside for each site
+ *    that is just starting.
+ * 3. A site rests when its time is over and it is not busy.
+ * 4. Without room, the site that was unused for longest rests early. One in each round: the memory
+ *    takes a moment to become free.
+ * 5. If half of the reserve is gone and all sites are in use, the one that woke last is stopped.
+ */
+#ifndef SUPERVISOR_SERVICES_WAKE_PLAN_H
+#define SUPERVISOR_SERVICES_WAKE_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define PLAN_SITE_BYTES	 (UINT64_C(16) << 20)
+#define PLAN_STARTING_MS 5000
+#define PLAN_IN_USE_MS	 3000 /* after a request */
+#define PLAN_EVICT_MS	 500  /* between two rounds of rules 4 and 5 */
+
+enum verdict { VERDICT_NONE, VERDICT_WAKE, VERDICT_REST, VERDICT_STOP };
+
+struct sleeper {
+	bool awake;
+	bool busy; /* with a request, a session or a task */
+	bool task_due;
+	uint64_t wanted_ms;  /* since when a client waits; 0: none does */
+	uint64_t changed_ms; /* when it last woke or came to rest */
+	uint64_t starting_until_ms, used_ms, until_ms;
+	enum verdict verdict;
+};
+
+struct room {
+	uint64_t now_ms, available_bytes, total_bytes;
+	uint64_t evicted_ms; /* kept by plan_decide() */
+};
+
+/* Sets each verdict. */
+void plan_decide(struct room *room, struct sleeper *site, size_t count);
+
+#endif

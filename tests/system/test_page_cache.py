@@ -1,0 +1,194 @@
+"""The page cache and compression, with the real nginx, lighttpd and PHP."""
+
+import concurrent.futures
+import http.client
+import itertools
+import os
+import pathlib
+import random
+import socket
+import ssl
+import time
+import urllib.parse
+import zlib
+
+import pytest
+
+import test_web_server
+from front import Front, sites
+from supervised import wait_for
+
+pytestmark = test_web_server.pytestmark
+SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example", "c": "page-cache = 1s", "d": ""}
+WEB2 = "[node web2]\nrole = web\naddress = 127.0.0.5/8\nkey = none\n"
+PAGE = """<?php usleep($_GET['us'] ?? 0);
+foreach ($_GET['h'] ?? [] as $line) header($line, false);
+http_response_code((int)(@file_get_contents('status.txt') ?: $_GET['status'] ?? 200));
+echo json_encode([bin2hex(random_bytes(8)), $_SERVER['REQUEST_SCHEME'], $_SERVER['REQUEST_URI'], getallheaders()]),
+    str_repeat(' ', $_GET['pad'] ?? 300);
+"""
+numbers = itertools.count()
+
+
+def page(*headers, **query):
+    return "/page.php?" + urllib.parse.urlencode({"n": next(numbers), "h[]": headers, **query}, doseq=True)
+
+
+@pytest.fixture(scope="module")
+def node():
+    front = Front(sites(**SITES) + WEB2)
+    front.change("page-cache/page-cache", "%{address}:", "127.0.0.1:")
+    with front:
+        for name in SITES:
+            front.file(f"{name}.example", "page.php", PAGE)
+        yield front
+
+
+def result(node, path, **how):
+    return node.ask(path, **how).getheader("X-Page-Cache")
+
+
+def cached(node, path, **how):
+    wait_for("a hit", lambda: result(node, path, **how) == "hit")
+    return node.ask(path, **how)
+
+
+def test_a_public_page_is_made_once(node):
+    path = page("Cache-Control: max-age=600", us=700000)
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        responses = list(pool.map(lambda _: node.ask(path, Accept_Encoding="gzip"), range(12)))
+    assert sorted(response.getheader("X-Page-Cache") for response in responses) == ["hit"] * 11 + ["miss"]
+    again = node.ask(path + "&utm_source=x&fbclid=1", Accept_Encoding="deflate, gzip", Cookie="_ga=1; _fbp=2")
+    assert {response.body for response in responses} == {again.body}
+    assert [again.getheader(name) for name in ("Content-Encoding", "Cache-Control", "Vary")] == ["gzip", "max-age=600", "Accept-Encoding"]
+    assert not [name for name in again.headers if name.lower().startswith(("site-", "x-accel"))]
+    assert result(node, path, host="d.example") is None
+    assert node.ask(page("Location: /new#top", status=301) + "&gclid=7").getheader("Location") == "/new?gclid=7#top"
+
+
+PRIVATE_RESPONSES = ["Set-Cookie: a=b", "set-cookie: a=b", "Cache-Control: public, PRIVATE", "Cache-Control: no-store", "Pragma: no-cache",
+                     "Cache-Control: no-cache", "Cache-Control: max-age=0", "Vary: Cookie", "Vary: Accept-Encoding, User-Agent", "Vary: *"]
+TEMPTING_RESPONSES = ["Cache-Control: public", "X-Accel-Expires: 600", "Vary: Accept-Encoding", "X-Accel-Redirect: /name.txt", "X-Other: 1"]
+PRIVATE_REQUESTS = [("Cookie", "PHPSESSID={}"), ("Cookie", "_ga=1; woocommerce_items_in_cart={}"), ("Cookie", "_gaz={}"), ("Cookie", "{}"),
+                    ("Cookie", "_ga=1,id={}"), ("Cookie", "_ga={}"), ("Authorization", "Bearer {}"), ("X-Api-Key", "{}"),
+                    ("X-Forwarded-Host", "{}"), ("X-Forwarded-Proto", "{}")]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_no_client_gets_what_was_meant_for_another(node, seed):
+    chance, hits = random.Random(seed), 0
+    for _ in range(25):
+        private, status = chance.sample(PRIVATE_RESPONSES, chance.choice([0, 0, 1, 2])), chance.choice([200] * 8 + [403, 404, 500, 599])
+        headers = private + chance.sample(TEMPTING_RESPONSES, 2)
+        chance.shuffle(headers)
+        path, made_for = page(*headers, status=status), {}
+        for turn in range(10):
+            secret, place = f"secret{turn}", chance.choice([(node.ask, "b.example")] * 4 + [(node.enter, "b.example"), (node.ask, "other.example")])
+            request = {name: value.format(secret) for name, value in chance.sample(PRIVATE_REQUESTS, chance.choice([0, 0, 1]))}
+            if place[0] == node.enter:
+                request.pop("X-Forwarded-Proto", None)
+            body = place[0](path + chance.choice(["", f"&utm_id={secret}"]), host=place[1], **request).body.decode()
+            assert "secret" not in body.replace(secret, "") and place[1] in body, (path, request)
+            if body in made_for:
+                hits += 1
+                assert (private, status, made_for[body]) == ([], 200, place), path
+                assert "Authorization" not in request and request.get("Cookie", f"_ga={secret}") == f"_ga={secret}"
+            made_for[body] = place
+    assert hits > 10
+
+
+@pytest.mark.parametrize("path, how, reason", [
+    (page(), {"Cookie": "id=1"}, "cookie"), (page(), {"method": "POST"}, "method"), (page("Set-Cookie: a=b"), {}, "set-cookie"),
+    (page(status=404), {}, "status"), (page("X-Page-Cache: miss"), {}, "x-page-cache"), (page(pad=3 << 20), {}, "size"),
+])
+def test_the_response_says_why_not(node, path, how, reason):
+    assert result(node, path, **how) == f"pass: {reason}"
+
+
+def test_a_purge_reaches_a_web_node_that_was_away(node):
+    path = page()
+    neighbour = cached(node, path, host="a.example").body
+    before = cached(node, path).body
+    node.ask(page(), method="POST")
+    node.ask(page(status=403), method="POST", Cookie="id=1")
+    assert node.ask(path).body == before
+    for purge in (lambda: node.ask(page(), method="POST", Cookie="id=1"), lambda: node.ask(page("X-Page-Cache: purge")),
+                  lambda: node.supervised.ctl("cache", "purge", "b.example")):
+        before = cached(node, path).body
+        purge()
+        wait_for("a new page", lambda before=before: node.ask(path).body != before)
+    assert node.ask(path, host="a.example").body == neighbour
+    assert "web2 is not purged" in node.supervised.ctl("cache", "purge", "b.example").stderr
+    with socket.create_server(("127.0.0.5", 497)) as web2:
+        web2.settimeout(60)
+        with web2.accept()[0] as connection:
+            assert b"b.example\n" in connection.recv(100)
+            connection.send(b"\0")
+
+
+def test_a_site_fills_only_its_own_share(node):
+    path = page()
+    neighbour = cached(node, path).body
+    results = [result(node, page(pad=200000), host="a.example") for _ in range(30)]
+    assert "pass: full" in results
+    assert sum(file.stat().st_size for file in pathlib.Path(node.place, "run/page-cache/a.example").iterdir()) < 1.25 * (1 << 20)
+    assert node.ask(path).body == neighbour
+    node.supervised.ctl("cache", "purge", "a.example")
+
+
+def test_a_stale_page_is_served_while_the_site_fails_but_not_once_it_is_gone(node):
+    path = page()
+    cached(node, path, host="c.example")
+    node.file("c.example", "status.txt", "500")
+    time.sleep(13)  # its life, and the time in which nobody waits for the next one
+    assert result(node, path, host="c.example") == "stale"
+    node.supervised.ctl("kill", "php-cgi@c.example", "STOP")
+    assert result(node, path, host="c.example") == "stale"
+    node.supervised.ctl("kill", "php-cgi@c.example", "CONT")
+    node.supervised.ctl("stop", "lighttpd")
+    assert (result(node, path, host="c.example"), node.ask(page()).status) == ("stale", 503)
+    node.supervised.ctl("start", "lighttpd")
+    node.file("c.example", "status.txt", "404")
+    wait_for("its end", lambda: node.ask(path, host="c.example").status == 404)
+
+
+def test_a_new_guard_counts_for_cached_pages(node):
+    path = page()
+    cached(node, path)
+    for guard, status in (("closed = /page.php", 403), ("password = / /.htpasswd", 301), ("suspended = yes", 503), ("", 200)):
+        node.reload(sites(**{**SITES, "b": f"{SITES['b']}\n{guard}"}) + WEB2)
+        wait_for(guard, lambda status=status: node.ask(path).status == status)
+    wait_for("its PHP, which a hit does not need", lambda: node.ask(page()).status == 200)
+
+
+@pytest.mark.parametrize("host", ["b.example", "d.example"])
+def test_long_pages_are_compressed_and_streams_flow(node, host):
+    assert node.ask(page(pad=5 << 20), host=host, Accept_Encoding="gzip").body.endswith(b" " * (5 << 20))
+    brotli = node.ask(page(pad=5 << 20), host=host, Accept_Encoding="gzip, br, zstd")
+    assert brotli.getheader("Content-Encoding") == "br" and len(brotli.body) < 50000
+    node.file(host, "stream.php", "<?php header($_GET['h']); while (true) { echo 'data: 1\n\n'; flush(); sleep(1); }")
+    for header, decode in (("Content-Type:text/event-stream", bytes), ("X-Accel-Buffering:no", zlib.decompressobj(31).decompress)):
+        connection = http.client.HTTPConnection("127.0.0.1", timeout=30)
+        connection.request("GET", f"/stream.php?h={header}", headers={"Host": host, "Accept-Encoding": "gzip"})
+        response = connection.getresponse()
+        assert (decode(response.read1(1000)) or decode(response.read1(1000))).startswith(b"data: 1")
+        connection.close()
+
+
+def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path):
+    pem = tmp_path / "b.pem"
+    assert os.system(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=b -addext subjectAltName=DNS:other.example "
+                     f"-keyout - >{pem} 2>/dev/null") == 0
+    node.file(".certificates", "b.example.pem", pem.read_text())
+    context = ssl.create_default_context(cafile=pem)
+    context.set_alpn_protocols(["h2"])
+
+    def protocol(name):
+        try:
+            with socket.create_connection(("127.0.0.1", 443)) as plain, context.wrap_socket(plain, server_hostname=name) as secure:
+                return secure.selected_alpn_protocol()
+        except ssl.SSLCertVerificationError as error:
+            return error.verify_message
+
+    wait_for("its certificate", lambda: protocol("Other.example") == "h2")
+    assert "self-signed" in protocol("d.example")

@@ -1,0 +1,124 @@
+"""Sites with `idle-stop`: no services until a request, a command or a task needs them."""
+
+import concurrent.futures
+import pathlib
+import random
+import subprocess
+import time
+
+import pytest
+
+import test_web_server
+from front import NODES, Front, sites
+from supervised import BINARY, children_of_all, wait_for
+
+pytestmark = test_web_server.pytestmark
+HOLD = "<?php touch('in-' . getmypid()); while (!file_exists('go')) { usleep(20000); clearstatcache(); } echo 'done';"
+
+
+def services_of(node, site=".example"):
+    return [row["name"] for row in node.supervised.status()["services"] if row["name"].endswith(site)]
+
+
+def test_two_thousand_sites_have_no_services_until_they_are_used():
+    many = {f"s{number}": "" for number in range(1999)}
+    with Front(sites(**many)) as node:
+        assert services_of(node) == []
+        for name in ("s0.example", "s1234.example", "s1998.example"):
+            assert node.tell("/", host=f"www.{name}")["server"]["DOCUMENT_ROOT"] == f"/srv/{name}"
+        assert node.ask("/name.txt", host="s7.example").body == b"s7.example"
+        assert services_of(node, "s8.example") == []
+        before = node.supervised.status("php-cgi@s0.example")["pid"]
+
+        node.file("new.example", "index.php", "<?php echo 'new';")
+        assert "restarted" not in node.reload(sites(**many, new=""))
+        wait_for("the new site", lambda: node.ask("/", host="new.example").body == b"new")
+        assert node.supervised.status("php-cgi@s0.example")["pid"] == before
+
+        # A refused file that stays in place does not keep sites from waking.
+        node.write_cluster(sites(**many, new="", more=""))
+        assert "one more than the maximum of 2000" in node.supervised.ctl("reload").stderr
+        assert node.tell("/", host="s9.example")
+
+
+def test_no_request_is_lost_while_sites_come_and_go():
+    names = "abcdef"
+    with Front(sites(**dict.fromkeys(names, "")), idle_stop="1s") as node:
+        def visit(name):
+            chance = random.Random(name)
+            for _ in range(5):
+                assert node.tell("/", host=f"{name}.example", method="POST", body="x=" + "y" * 200000,
+                                 Content_Type="application/x-www-form-urlencoded")["post"] == {"x": "y" * 200000}
+                time.sleep(chance.uniform(0.9, 2.6))
+
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            list(pool.map(visit, names))
+        wait_for("the last line", lambda: sum(log.read_text().count("POST") for log in node.path("a.example").glob(".logs/*")) == 5)
+        wait_for("their rest", lambda: services_of(node) == [] and not list(pathlib.Path(node.place, "run").glob("*.php")))
+
+
+def test_workers_follow_the_load_and_a_busy_site_stays():
+    with Front(sites(a="idle-stop = 1h\nworkers = 7", b="", c=""), idle_stop="1s") as node, concurrent.futures.ThreadPoolExecutor(9) as pool:
+        for name in "ab":
+            node.file(f"{name}.example", "hold.php", HOLD)
+            node.tell("/", host=f"{name}.example")
+        main = node.supervised.outside(node.supervised.status("php-cgi@a.example")["pid"])
+        held = [pool.submit(node.ask, "/hold.php", host=f"{name}.example") for name in "baaaaaaaa"]
+        wait_for("seven workers", lambda: len(list(node.path("a.example").glob("in-*"))) == 7)
+        node.tell("/", host="c.example")
+        wait_for("c's rest", lambda: services_of(node, "c.example") == [])
+        assert node.supervised.state("php-cgi@b.example") == "ready"
+        assert node.supervised.ctl("restart", "--no-wait", "php-cgi@b.example").returncode == 0
+        for name in "ab":
+            node.file(f"{name}.example", "go.txt", "")
+            node.path(f"{name}.example", "go.txt").rename(node.path(f"{name}.example") / "go")
+        assert [future.result().body for future in held] == [b"done"] * 9
+        wait_for("fewer workers", lambda: len(children_of_all()[main]) == 4)
+
+
+def test_a_page_cannot_reach_a_neighbour_and_may_finish_early():
+    with Front(sites(a="", b="", c="suspended = yes")) as node:
+        node.tell("/")
+        node.file("a.example", "try.php", f"""<?php error_log('for the log');
+            echo json_encode([posix_kill({node.supervised.status('php-cgi@b.example')['pid']}, 9), @scandir('/srv/b.example'),
+                (bool)@stream_socket_client('unix:///run/wake'), (bool)@stream_socket_server('tcp://0.0.0.0:0'), (bool)@popen('id', 'r')]);
+            fastcgi_finish_request(); sleep(999);""")
+        assert node.tell("/try.php", host="a.example") == [False] * 5
+        wait_for("its log", lambda: "for the log" in node.supervised.ctl("log", "php-cgi@a.example").stdout)
+        assert node.ask("/", host="c.example").status == 503 and services_of(node, "c.example") == []
+
+        before = node.supervised.status("php-cgi@b.example")["pid"]
+        node.supervised.replace("wake")
+        assert node.tell("/") and node.supervised.status("php-cgi@b.example")["pid"] == before
+
+
+def test_a_command_and_a_task_wake_a_site_without_its_workers():
+    with Front(sites(a="", b="cron = * * * * * php task.php"), idle_stop="1s") as node:
+        node.file("b.example", "task.php", "<?php touch('ran.txt');")
+        done = subprocess.run(["nsenter", "--mount", f"--target={node.supervised.main_pid()}", BINARY, "run", "a.example", "--",
+                               "php", "-r", "sleep(8); echo getcwd();"], capture_output=True, text=True, check=False)
+        assert (done.stdout, done.stderr) == ("/srv/a.example", "")
+        wait_for("the task", node.path("b.example", "ran.txt").exists, 200)
+        assert ".example: ready" not in "".join(line for line in node.supervised.messages().splitlines() if "php-cgi@" in line)
+
+
+SITE = "[site s{0}.example]\naddress = nfs\nuser = {0}\n"
+
+
+@pytest.mark.parametrize("top, files, message", [
+    ("", [SITE.format(1001).rstrip(), "\ufeff# from Windows\r\n" + SITE.format(1002).replace("\n", "\r\n")], None),
+    ("", [SITE.format(1001), SITE.format(1002) + "colour = red\n"], "unknown key in site (sites/1.conf:4)"),
+    ("", [SITE.format(1001), "# forgot the header\nquota = 1G\n"], "sites/1.conf: found a key first, expected [site NAME]"),
+    ("ports = by-user\n", [SITE.format(1001 + number) for number in range(65)], "more than 64 sites that never rest"),
+    ("idle-stop = 1m\n", [SITE.format(1001 + number) for number in range(600)], "or `ports = by-user` at the top"),
+    ("idle-stop = 1m\n", ["[site a]\naddress = nfs\n[site b]\naddress = nfs\n"], "expected a user of its own"),
+    ("idle-stop = 1m\n", [SITE.format(1001) + "warm-up = /\n"], "idle-stop = never"),
+])
+def test_sites_in_a_folder(tmp_path, top, files, message):
+    (tmp_path / "cluster.conf").write_text(top + NODES)
+    (tmp_path / "sites").mkdir()
+    (tmp_path / "sites/0.conf~").write_text("an editor's copy")
+    for number, text in enumerate(files):
+        (tmp_path / f"sites/{number}.conf").write_bytes(text.encode())
+    done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
+    assert (done.returncode, (message or "2 shares") in done.stdout + done.stderr) == (bool(message), True), done.stderr

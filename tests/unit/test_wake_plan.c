@@ -1,0 +1,80 @@
+/* Which sites wake, rest and are stopped. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "services/wake/plan.h"
+
+#define NOW_MS 100000
+#define SITES  3
+
+#define WANTED(since)                \
+	{                            \
+		.wanted_ms = (since) \
+	}
+#define AWAKE(woke, used)                                                                      \
+	{                                                                                      \
+		.awake = true, .changed_ms = (woke), .used_ms = (used), .until_ms = NOW_MS + 1 \
+	}
+
+/* On a node of 1 GiB, whose reserve is 128 MiB. A letter for each site. */
+static const char *verdicts(uint64_t available_mib, struct sleeper site[SITES])
+{
+	static char text[SITES + 1];
+	struct room room = {
+		.now_ms = NOW_MS, .available_bytes = available_mib << 20, .total_bytes = 1 << 30};
+
+	plan_decide(&room, site, SITES);
+	for (size_t i = 0; i < SITES; i++)
+		text[i] = "-WRS"[site[i].verdict];
+	return text;
+}
+
+static void a_site_rests_after_its_time_unless_it_is_busy(void **state)
+{
+	struct sleeper site[] = {AWAKE(1, 1), {.awake = true}, {.awake = true, .busy = true}};
+
+	(void)state;
+	assert_string_equal(verdicts(500, site), "-R-");
+}
+
+static void the_last_room_goes_to_the_client_that_came_first(void **state)
+{
+	struct sleeper site[] = {{.task_due = true}, WANTED(9), WANTED(8)};
+
+	(void)state;
+	assert_string_equal(verdicts(500, site), "WWW");
+	assert_string_equal(verdicts(150, site), "--W");
+}
+
+static void an_unused_site_makes_room(void **state)
+{
+	struct sleeper site[] = {AWAKE(1, 20), AWAKE(2, 10), WANTED(30)};
+
+	(void)state;
+	assert_string_equal(verdicts(130, site), "-R-");
+}
+
+static void sites_in_use_stay_until_half_of_the_reserve_is_gone(void **state)
+{
+	struct sleeper site[] = {AWAKE(2, NOW_MS), AWAKE(1, NOW_MS), WANTED(30)};
+
+	(void)state;
+	assert_string_equal(verdicts(65, site), "---");
+	assert_string_equal(verdicts(63, site), "S--");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_site_rests_after_its_time_unless_it_is_busy),
+		cmocka_unit_test(the_last_room_goes_to_the_client_that_came_first),
+		cmocka_unit_test(an_unused_site_makes_room),
+		cmocka_unit_test(sites_in_use_stay_until_half_of_the_reserve_is_gone),
+	};
+
+	return cmocka_run_group_tests_name("wake plan", tests, NULL, NULL);
+}
