@@ -1,0 +1,198 @@
+"""A thousand sites, WordPress with a page cache among them. The tests run in order, on one cluster."""
+
+import concurrent.futures
+import io
+import os
+import subprocess
+import sys
+import time
+import urllib.parse
+import urllib.request
+import uuid
+
+import pytest
+
+from nodes import NODES, TOP, CommandFailed, of_role, own_machines, recipe, wait_for
+from reader import Reader
+
+sys.path.append(os.path.join(TOP, "tests", "helpers"))
+from blog import Blogger  # noqa: E402
+from browser import Browser  # noqa: E402
+
+SITES = 1000
+BLOG = "wordpress.example"
+PATIENCE_S = 600
+
+
+@pytest.fixture(scope="module")
+def many():
+    with own_machines("many-sites") as cluster:
+        cluster.up_with("wordpress", "--sites", str(SITES))
+        cluster.wait_seeds()
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def author(many):
+    blogger = Blogger(f"http://127.0.0.1:{many.port}/", PATIENCE_S)
+    blogger.log_in(recipe.application.USER, many.password())
+    blogger.choose_permalinks()
+    return blogger
+
+
+@pytest.fixture(scope="module")
+def ssh(many, tmp_path_factory):
+    """The owners of the blog and of s3.example, which gets a database. s4.example gets a short idle-stop and a quota."""
+    key = tmp_path_factory.mktemp("owner") / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    line = "ssh-key = " + key.with_suffix(".pub").read_text()
+    text = many.cluster_file().replace(f"{BLOG}]\n", f"{BLOG}]\n{line}").replace("[site s3.example]\n", f"[site s3.example]\n{line}database = yes\n")
+    many.applied = text.replace("idle-stop = 2m\n\n[site s5.", "idle-stop = 10s\nquota = 2M\n\n[site s5.")
+    many.apply(many.applied)
+
+    def run(site, command, text=""):
+        return subprocess.run(["ssh", "-F", "none", "-o", f"UserKnownHostsFile={key}.known", "-o", "StrictHostKeyChecking=accept-new",
+                               "-o", "BatchMode=yes", "-o", "IdentitiesOnly=yes", "-i", key, "-p", str(many.port + recipe.SSH_ABOVE),
+                               f"{site}@127.0.0.1", command], input=text, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    wait_for("sshd", lambda: run(BLOG, "logs").returncode == 0)
+    return run
+
+
+def serves(many, number):
+    status, body = many.get("/", f"s{number}.example")
+    return status == 200 and body.startswith(f"s{number}.example on php")
+
+
+def has_traces(many, node, site):
+    return any(service["name"].endswith(f"@{site}") for service in many.status(node)["services"]) or f"/{site} " in many.read(node, "/proc/mounts")
+
+
+def visit(browser, url, **headers):
+    request = urllib.request.Request(urllib.parse.urljoin(browser.top, url), headers=headers)
+    with browser.opener.open(request, timeout=PATIENCE_S) as response:
+        return response.headers["X-Page-Cache"], response.read().decode()
+
+
+def stranger(author):
+    return Browser(author.top, PATIENCE_S)
+
+
+def cached(author, url):
+    return wait_for(f"a hit of {url}", lambda: (found := visit(stranger(author), url))[0] == "hit" and found[1])
+
+
+def test_a_site_wakes_for_a_request_and_rests_again(many, ssh):
+    assert not any(has_traces(many, node, "s4.example") for node in NODES)
+    assert serves(many, 4)
+    assert any(has_traces(many, node, "s4.example") for node in of_role("php"))
+    wait_for("it rests", lambda: not any(has_traces(many, node, "s4.example") for node in of_role("php")))
+    assert [many.get("/", f"s{number}.example")[1].split()[-1] for number in (4, SITES - 1)] == ["php2", "php1"]
+
+
+def test_a_woken_site_has_its_quota_and_reaches_no_neighbour(many, ssh):
+    many.send("data1", "s6.example", {"note.txt": b"private"})
+    many.send("data1", "s4.example", {"try.php": b"""<?php @symlink('../s6.example/note.txt', 'near.txt'); @symlink('/srv/s6.example', 'far');
+        $file = fopen('large', 'w'); $fits = @fwrite($file, str_repeat('x', 4 << 20)) == 4 << 20 && @fsync($file); fclose($file); unlink('large');
+        echo json_encode([is_link('near.txt'), @file_get_contents('near.txt'), $fits]);"""})
+    assert serves(many, 6) and many.get("/note.txt", "s6.example") == (200, "private")
+    wait_for("the new page", lambda: many.get("/try.php", "s4.example")[0] == 200)
+    assert many.page("/try.php", "s4.example") == [True, False, False]
+    for path in ("/near.txt", "/far/note.txt"):
+        wait_for(f"{path} is refused", lambda: many.get(path, "s4.example")[0] == 403, 30)
+
+
+def test_an_owner_loads_and_dumps_his_database_and_reads_his_errors(many, ssh):
+    done = ssh("s3.example", "database load", "CREATE TABLE boxes (id INT PRIMARY KEY, name TEXT);\nINSERT INTO boxes VALUES (1, 'twelve');\n")
+    assert done.returncode == 0, done.stderr
+    done = ssh("s3.example", "database dump")
+    assert done.returncode == 0 and "'twelve'" in done.stdout and "wp_posts" not in done.stdout, done.stderr
+    assert ssh("s3.example", "database load", "DELETE FROM wordpress_example.wp_posts;\n").returncode == 1
+    assert ssh("s3.example", "php", "<?php file_put_contents('fault.php', '<?php no_such_function();');").returncode == 0
+    wait_for("the error page", lambda: many.get("/fault.php", "s3.example")[0] == 500)
+    wait_for("the error in the log", lambda: "no_such_function" in ssh("s3.example", "logs").stdout, 30)
+    assert "no_such_function" not in ssh(BLOG, "logs").stdout
+
+
+def test_a_new_site_restarts_nothing_of_another(many, ssh, tmp_path):
+    def processes():
+        return {(node, service["name"]): service["pid"] for node in NODES for service in many.status(node)["services"]
+                if service["name"].endswith((f"@{BLOG}", "@b.example", "nginx", "lighttpd", "mariadb@db")) and "command@" not in service["name"]}
+
+    before = processes()
+    (tmp_path / "cluster.conf").write_text(many.applied)
+    (tmp_path / "sites").mkdir()
+    (tmp_path / "sites/new.conf").write_text(recipe.small_sites(SITES, SITES + 1))
+    assert "of memory" not in many.demo("apply", str(tmp_path)).stdout
+    wait_for("the new site", lambda: serves(many, SITES))
+    assert processes() == before
+
+
+def test_apply_warns_of_more_workers_than_the_nodes_can_hold(many):
+    """Without --yes it only shows its plan."""
+    text = many.cluster_file().replace("idle-stop = 2m\n", "", 60)
+    with pytest.raises(CommandFailed, match="php1: .*1000 sites need at least"):
+        many.feed("data1", ["apply", "-"], io.BytesIO(text.encode()))
+
+
+def test_an_author_is_never_cached_and_his_post_shows_at_once(author):
+    cached(author, "/")
+    result, page = visit(author, "/")
+    assert result == "pass: cookie" and "Log Out" in page and "Log Out" not in cached(author, "/")
+    assert visit(stranger(author), "/", Cookie="_ga=1; woocommerce_items_in_cart=1")[0] == "pass: cookie"
+    assert visit(stranger(author), "/?utm_source=mail", Cookie="_ga=1")[0] == "hit"
+    title = uuid.uuid4().hex
+    author.post(title=title)
+    assert title in visit(stranger(author), "/")[1]
+
+
+def test_a_protected_post_and_a_commenter_stay_private(author):
+    protected = author.post(title="Protected", content="The hidden text", password="sesame")["link"]
+    friend = stranger(author)
+    friend.submit(protected, "post_password", {"post_password": "sesame"})
+    assert "The hidden text" in friend.page(protected)
+    assert "The hidden text" not in stranger(author).page(protected)
+    public = author.post(title="Public")["link"]
+    commenter = stranger(author)
+    commenter.submit(public, "comment", {"comment": "Not approved yet", "author": "Guest", "email": "guest@example.org",
+                                         "wp-comment-cookies-consent": "yes"})
+    own, other = commenter.page(public), cached(author, public)
+    for private in ("Not approved yet", "guest@example.org"):
+        assert private in own and private not in other
+
+
+def test_a_node_that_is_short_of_memory_keeps_serving(many, measured):
+    """These sites all wake on php1, and their pages need more memory than it has."""
+    greedy = range(101, 121, 2)
+    for number in greedy:
+        many.send("data2", f"s{number}.example", {"greedy.php": b"<?php $x = str_repeat('x', 100 << 20); sleep(30);"})
+    starts = [many.service(node, "gossip")["pid"] for node in of_role("php")]
+    statuses = []
+    with concurrent.futures.ThreadPoolExecutor(len(greedy)) as pool:
+        pages = [pool.submit(many.get, "/greedy.php", f"s{number}.example", PATIENCE_S) for number in greedy]
+        while not all(page.done() for page in pages):
+            statuses.append(many.get("/", "b.example")[0])
+            time.sleep(1)
+    measured("greedy pages served, of 10", sum(page.result()[0] == 200 for page in pages))
+    assert set(statuses) == {200}
+    assert [many.service(node, "gossip")["pid"] for node in of_role("php")] == starts
+    assert "too little memory" in many.do("php1", "log", "wake")
+    wait_for("a further site", lambda: serves(many, greedy.stop))
+
+
+@pytest.mark.parametrize("node", ["php1", "data1", "data2", "web1"])
+def test_power_cut(many, author, node, measured):
+    title, resting = uuid.uuid4().hex, 200 + 2 * list(NODES).index(node)
+    cached(author, "/")
+    with Reader(stranger(author), "/", b"</html>") as reader:
+        reader.reads_on()
+        many.demo("kill", node)
+        killed = time.monotonic()
+        reader.reads_on()
+        assert serves(many, resting) and serves(many, resting + 1)
+        wait_for("the author's pages", lambda: author.ask("/")[0] == 200)
+    measured(f"cached page without {node}: longest, s; failed", (round(reader.longest, 2), len(reader.bad)))
+    assert all(node == "web1" and begun < killed for begun, _, _ in reader.bad), reader.bad
+    author.post(title=title)
+    many.demo("start", node)
+    many.wait_home(PATIENCE_S)
+    assert title in stranger(author).page("/")
