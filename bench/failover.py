@@ -16,7 +16,7 @@ answered within half a minute stands in the table as "late". --minutes ends afte
 --table only prints it. --timeline prints what the machines' logs say around each fault, by the same clock; --packets keeps what
 each machine sends and receives then, DIR/CASE-REPETITION-NODE.pcap. The cases vrrp… have Debian's
 keepalived in the place of our leases for the web address (vrrp.py), and boot machines of their own; so does web-cold, where the second
-web node is switched off until the host misses the first, and so do the cases database….
+web node is switched off until the host misses the first, and so do the cases database… and author….
 """
 
 import argparse
@@ -33,11 +33,13 @@ import sys
 import threading
 import time
 import urllib.parse
+from collections.abc import Callable
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(TOP, "tests", "vm"), os.path.join(TOP, "bench")]
+sys.path[:0] = [os.path.join(TOP, "tests", "vm"), os.path.join(TOP, "tests", "helpers"), os.path.join(TOP, "bench")]
 os.environ["DEMO_FAILBACK"] = "no"
 
+import author  # noqa: E402
 import nodes  # noqa: E402  pylint: disable=wrong-import-position
 import vrrp  # noqa: E402  pylint: disable=wrong-import-position
 
@@ -629,7 +631,47 @@ class Database(Bench):
     CASES = {"database-moved": case_moved, "database": case_killed}
 
 
-KINDS = (Bench, Vrrp, Cold, Database)
+class Blog(Bench):
+    """WordPress, with an author who saves one post after the other. A gap is the longest wait."""
+
+    def up(self) -> None:
+        self.cluster.up_with("wordpress")
+        self.cluster.favour_data()
+
+    def boot(self) -> None:
+        self.cluster.reset()
+        self.up()
+        self.author = author.Author(self.cluster)
+
+    def addresses(self) -> tuple[str, ...]:
+        return (*super().addresses(), "db")
+
+    def watch(self, case: str, what: str, at: float, event: Callable[[], object]) -> None:
+        longest, failed = self.author.waits_during(event)
+        print(f"    {what}: {longest:.2f}, failed {failed}", flush=True)
+        self.results.add({"case": case, "what": f"WordPress author: {what}", "at": at, "load": os.getloadavg()[0], "gap": longest,
+                          "under_way": 0, "failed": failed})
+
+    def come_back(self, node: str) -> None:
+        self.start_again(node)
+        self.wait_whole()
+
+    def case_killed(self, case: str) -> None:
+        files, at = self.holder("nfs-a"), time.time()
+        if self.holder("db") == files:
+            self.cluster.do(files, "lease", "move", "db", self.other(files), timeout=120)
+            self.wait_whole()
+        self.author.waits_during(lambda: None)
+        self.watch(case, "no fault", at, lambda: None)
+        what, node = {"author-php": ("php node", self.author.php_node()), "author-files": ("file server", files),
+                      "author-database": ("database", self.other(files))}[case]
+        self.watch(case, f"power cut of the {what}", at, self.kill(node))
+        self.watch(case, f"a {node[:-1]} node returns", at, lambda: self.come_back(node))
+
+    CASES = dict.fromkeys(("author-php", "author-files", "author-database"), case_killed)
+
+
+KINDS = (Bench, Vrrp, Cold, Database, Blog)
 
 
 def repeat(bench, options, results, end, cases):

@@ -205,6 +205,7 @@ class Local(lone.Lone):
         super().__init__(directory, image, "local")
         self.port = free_port()
         self.role = "php"
+        self.other_files: dict[str, str] = {}  # of its config disk
         self.root = dict(re.findall(r"^(\S+) = (\S+)$", "\n".join(share.lines), re.MULTILINE)).get("root", "")
         self.database = "database = yes" in share.lines
         self._make_image(php_image, image)
@@ -215,12 +216,13 @@ class Local(lone.Lone):
         shutil.copytree(php_image, image, dirs_exist_ok=True)
         packages = debs.package_list(os.path.join(TOP, "image", "packages"))
         roles = ("common", "web", *(("data+mariadb",) if self.database else ()))
-        made = bake.Image(debs.Debs(CACHE, "local", [package for role in roles for package in packages[f"image-{role}"]]))
+        made = bake.Image(debs.Debs(CACHE, "local", ["tar", *(package for role in roles for package in packages[f"image-{role}"])]))
+        made.program("/usr/bin/tar", __file__)
         for role in roles:
             made.role(role)
         tree = cpio.Tree()
         for path, (mode, data, _) in made.tree.nodes.items():
-            if re.match(r"/usr/(sbin|lib|lib64|share/mysql)/", path) and data and mode & 0o170000 == 0o100000:
+            if re.match(r"/usr/((sbin|lib|lib64|share/mysql)/|bin/tar$)", path) and data and mode & 0o170000 == 0o100000:
                 tree.file(OPT + path, data, mode & 0o777)
         tree.link(OPT + "/lib", "usr/lib")
         tree.link(OPT + "/lib64", "usr/lib64")
@@ -250,7 +252,7 @@ class Local(lone.Lone):
 
     def size_mib(self) -> int:
         """The other archive is not compressed in memory."""
-        return 2 * int(super().size_mib())
+        return 1536
 
     def begin(self) -> None:
         done = subprocess.run([os.path.join(nodes.BUILD, "supervisor"), "keygen"], capture_output=True, text=True, check=True)
@@ -263,7 +265,7 @@ class Local(lone.Lone):
                       "services/local-database.service": LOCAL_DATABASE}
         else:
             files["profiles/php.profile"] = PROFILE.replace(" local-database", "")
-        self.power_on(files, "--", "--profile=php")
+        self.power_on(files | self.other_files, "--", "--profile=php")
         self.wait_ready()
         wait_for("it serves", self.serves)
 
@@ -400,7 +402,7 @@ def main() -> None:
             application.install(share.installer, local.port, f"127.0.0.1:{local.port}", secret)
         if options.app == "wordpress":
             log_in(local.port, secret)
-            log_in(demo.port, application.password(os.path.join(demo.state.cluster, "password")))
+            log_in(demo.port, demo.password())
         for page in PAGES[options.app]:
             beside(demo, local, page, options.count, options.cold)
         local.kill()

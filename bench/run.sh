@@ -21,6 +21,8 @@
 #           only when asked for)
 #   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
+#   sites   10, 100 and 1,000 sites; then pages, the page cache and small files beside nginx with php-fpm on
+#           one machine (half an hour; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
 #           second PHP machine adds (6 minutes, with `--app wordpress` 25; only when asked for; `--count N` rounds)
 #   all     size and build (the default)
@@ -96,6 +98,11 @@ bench_sandbox() {
 	/usr/bin/python3 -B "$TOP/bench/sandbox.py" "${options[@]}"
 }
 
+bench_sites() {
+	need_packages build bake demo switch test # MariaDB, for --app wordpress
+	/usr/bin/python3 -B "$TOP/bench/sites.py" "${options[@]}"
+}
+
 bench_site() {
 	need_packages build bake demo switch test # MariaDB, for --app wordpress
 	/usr/bin/python3 -B "$TOP/bench/pages.py" "${options[@]}"
@@ -109,21 +116,21 @@ main() {
 		shift
 	done
 	options=("$@")
-	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site)$ ]]; then
+	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites)$ ]]; then
 		names=(help)
 		options=()
 	fi
 	[ ${#names[@]} -gt 0 ] || names=(all)
-	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site)$ ]] || die "only failover, beside, sandbox and site have options, found: $*"
+	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites)$ ]] || die "only failover, beside, sandbox, site and sites have options, found: $*"
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site) "bench_$name" ;;
+		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites) "bench_$name" ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, all" ;;
 		esac
 	done
 }

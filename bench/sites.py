@@ -1,0 +1,149 @@
+"""What resting sites cost: ./build.sh bench sites
+
+The demo with WordPress is booted with 1,000, then 100 and then 10 sites, on the same disks. Ten sites get a request every five seconds.
+The largest cluster is also compared with one server (one_server.py).
+"""
+
+import argparse
+import contextlib
+import http.client
+import json
+import os
+import re
+import shutil
+import signal
+import statistics
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+import one_server
+from pages import Machines  # it sets the path of the others
+
+import nodes
+
+BUSY = ["wordpress.example", "b.example", *(f"s{number}.example" for number in range(2, 10))]
+SAMPLES = 3
+
+
+def seconds(work: Callable[[], object]) -> float:
+    begun = time.monotonic()
+    work()
+    return time.monotonic() - begun
+
+
+def answers(cluster: nodes.Cluster, site: str, path: str = "/", timeout: float = 120, status: int = 200) -> bool:
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        return bool(cluster.get(path, site, timeout)[0] == status)
+    return False
+
+
+def wait_page(cluster: nodes.Cluster, site: str, path: str = "/", timeout: float = 120, status: int = 200) -> float:
+    return seconds(lambda: nodes.wait_for(site, lambda: answers(cluster, site, path, timeout, status), 600))
+
+
+@contextlib.contextmanager
+def busy_sites(cluster: nodes.Cluster) -> Iterator[None]:
+    over = threading.Event()
+
+    def visit() -> None:
+        while not over.is_set():
+            for site in BUSY:
+                if not over.wait(0.5):
+                    answers(cluster, site, timeout=10)
+
+    for site in BUSY[1:]:
+        wait_page(cluster, site)
+    thread = threading.Thread(target=visit)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
+
+
+def used_mib(cluster: nodes.Cluster, node: str) -> float:
+    kib = dict(re.findall(r"(\w+):\s+(\d+)", cluster.read(node, "/proc/meminfo")))
+    return (int(kib["MemTotal"]) - int(kib["MemAvailable"])) / 1024
+
+
+def php_start(cluster: nodes.Cluster, site: str) -> float:
+    """The page of a site that is awake, but whose PHP does not run."""
+    for node in nodes.of_role("php"):
+        cluster.ctl(node, "restart", f"php-cgi@{site}")
+    return wait_page(cluster, site)
+
+
+def power_cut(cluster: nodes.Cluster, node: str, path: str, timeout: float, status: int = 200) -> float:
+    cluster.state.process(node).send(signal.SIGKILL)
+    return wait_page(cluster, "s2.example", path, timeout, status)
+
+
+def boot(cluster: nodes.Cluster, count: int) -> None:
+    cluster.demo("down", timeout=nodes.UP_S)
+    cluster.demo("--sites", str(count), "--deadline", "1500", "up", timeout=nodes.UP_S)
+
+
+def measure(cluster: nodes.Cluster, count: int, compares: bool) -> dict[str, float]:
+    cluster.wait_home(600)
+    row = {f"boot of a {role} node, s": max(int(re.findall(r"all services ready after (\d+)", cluster.console(node))[0])
+                                            for node in nodes.of_role(role)) / 1000 for role in ("data", "web", "php")}
+    machines = Machines({node: cluster.state.process(node).pid() for node in nodes.NODES})
+    machines.learn_idle(20)
+    row["idle, six VMs, % of a processor"] = 100 * sum(machines.idle.values())
+    row["first page of a resting site, s"] = statistics.median(wait_page(cluster, site) for site in BUSY[2:])
+    row["first page after a restart of PHP, s"] = statistics.median(php_start(cluster, site) for site in BUSY[-SAMPLES:])
+    with busy_sites(cluster):
+        row["warm page, ms"] = 1000 * statistics.median(wait_page(cluster, "s2.example") for _ in range(100))
+        for role in ("php", "web", "data"):
+            row[f"memory of a {role} node, MiB"] = max(used_mib(cluster, node) for node in nodes.of_role(role))
+        new = 3000 + count  # no directory has this name yet
+        row["`apply` of one more site, s"] = statistics.median(
+            seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(SAMPLES))
+    if compares:
+        print(count, row, flush=True)
+        one_server.compare(cluster)
+    with busy_sites(cluster):
+        row["power cut of the web node, s"] = power_cut(cluster, "web1", "/", 0.5)
+        row["power cut of the file server, s"] = power_cut(cluster, "data1", f"/missing-{count}", 120, 404)
+    return row
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--sizes", type=int, nargs="+", default=[10, 100, 1000], metavar="N")
+    parser.add_argument("--state", metavar="DIR", help="of `demo --app wordpress --sites 1000` that has just booted a second time")
+    options = parser.parse_args()
+    sizes = sorted(options.sizes)
+    cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"))
+    columns: list[dict[str, float]] = []
+    try:
+        if options.state:
+            cluster.state = nodes.state.State(options.state)
+            with open(os.path.join(options.state, "options"), encoding="utf-8") as file:
+                cluster.port = json.load(file)["port"]
+        else:
+            cluster.up_with("wordpress", "--sites", str(sizes[-1]))
+            cluster.wait_seeds()
+        for count in reversed(sizes):
+            if columns:  # so that the next boot has nothing to resynchronise
+                cluster.demo("kill", "data1", code=None)
+                cluster.demo("start", "data1")
+                cluster.wait_ready(["data1"], 600)
+            if columns or not options.state:
+                boot(cluster, count)
+            columns.insert(0, measure(cluster, count, compares=count == sizes[-1]))
+            print(count, columns[0], flush=True)
+    finally:
+        if not options.state:
+            cluster.reset()
+        shutil.rmtree(cluster.directory, ignore_errors=True)
+    print(f"\n| sites | {' | '.join(map(str, sizes))} | ratio |\n|---|{'---|' * len(sizes)}---|")
+    for name in columns[0]:
+        print(f"| {name} | {' | '.join(f'{column[name]:.1f}' for column in columns)} | {columns[-1][name] / columns[0][name]:.2f} |")
+
+
+if __name__ == "__main__":
+    main()
