@@ -32,45 +32,36 @@ void accounts_print_scope(FILE *to, const char *name)
 
 int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all)
 {
-	char line[8];
-	int answered = 1;
+	struct name_set users = {0}, databases = {0};
+	int answered = name_set_ask(&users, client, NAME_USERS, stop);
 
-	*all = false;
-	for (size_t i = 0; answered > 0 && i < accounts->count; i++)
-		answered = name_ask(client, accounts->site[i], accounts->portable, stop,
-				    accounts->name[i]);
-	if (answered <= 0)
-		return answered;
-	fprintf(client->to,
-		"SELECT COUNT(*) = %zu FROM information_schema.SCHEMATA WHERE SCHEMA_NAME IN (''",
-		accounts->count);
-	for (size_t i = 0; i < accounts->count; i++)
-		fprintf(client->to, ", '%s'", accounts->name[i]);
-	fputs(");\n", client->to);
-	answered = client_answer(client, line, sizeof(line), stop, -1);
-	*all = answered > 0 && strcmp(line, "1") == 0;
+	if (answered > 0)
+		answered = name_set_ask(&databases, client, NAME_DATABASES, stop);
+	*all = answered > 0;
+	for (size_t i = 0; answered > 0 && i < accounts->count; i++) {
+		name_choose(accounts->site[i], accounts->portable, &users, &databases,
+			    accounts->name[i]);
+		accounts->is_new[i] = !name_set_has(&databases, accounts->name[i]);
+		*all &= !accounts->is_new[i];
+	}
+	name_set_free(&users);
+	name_set_free(&databases);
 	return answered;
 }
 
 /* No name or password has a character that must be escaped in a string. */
-static void print_account(FILE *to, const char *site, const char *name, const char *password)
+static void print_account(FILE *to, const char *name, const char *password)
 {
-	/* Release 1.2.0 gave a site called "mysql" the server's own database. */
-	if (!database_may_have_site_name(site))
-		fprintf(to, "DROP USER IF EXISTS '%s'@'%%';\n", site);
-	/* CREATE DATABASE IF NOT EXISTS would wait for every table lock of the site. */
-	fprintf(to,
-		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
-		"SCHEMA_NAME = BINARY '%s') THEN CREATE DATABASE `%s`; END IF//\n",
-		name, name);
 	/* Each change is written to both disks, and nobody can log in meanwhile. */
 	fprintf(to,
-		"IF NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE Host = '%%' AND User = '%s' "
+		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE Host = '%%' "
+		"AND User = '%s' "
 		"AND "
 		"BINARY JSON_VALUE(Priv, '$.authentication_string') = PASSWORD('%s')) THEN "
-		"CREATE USER IF NOT EXISTS '%s' IDENTIFIED BY '%s'; "
-		"ALTER USER '%s' IDENTIFIED BY '%s'; END IF//\nDELIMITER ;\n",
-		name, password, name, password, name, password);
+		"IF EXISTS (SELECT 1 FROM mysql.global_priv WHERE Host = '%%' AND User = '%s') "
+		"THEN ALTER USER '%s' IDENTIFIED BY '%s'; "
+		"ELSE CREATE USER '%s' IDENTIFIED BY '%s'; END IF; END IF//\nDELIMITER ;\n",
+		name, password, name, name, password, name, password);
 	/* Only once: a site that is over its size limit has lost some privileges (limits.h). */
 	fprintf(to,
 		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM mysql.db WHERE User = '%s') THEN "
@@ -80,21 +71,56 @@ static void print_account(FILE *to, const char *site, const char *name, const ch
 	fprintf(to, " TO '%s'; END IF//\nDELIMITER ;\n", name);
 }
 
+/* The users that have their password and a grant. */
+static int find_complete(struct client *client, const struct site_accounts *accounts,
+			 char password[][DATABASE_PASSWORD_BYTES], int stop,
+			 struct name_set *complete)
+{
+	fputs("SELECT User FROM mysql.db JOIN mysql.global_priv USING (Host, User) WHERE Host = "
+	      "'%' AND "
+	      "BINARY CONCAT(User, JSON_VALUE(Priv, '$.authentication_string')) IN (' '",
+	      client->to);
+	for (size_t i = 0; i < accounts->count; i++)
+		fprintf(client->to, ", CONCAT('%s', PASSWORD('%s'))", accounts->name[i],
+			password[i]);
+	return name_set_ask(complete, client, ")", stop);
+}
+
 int accounts_create(struct client *client, const struct site_accounts *accounts, int stop)
 {
+	static char password[CLUSTER_SHARES_MAX][DATABASE_PASSWORD_BYTES];
+	struct name_set complete = {0};
 	struct node_identity identity;
-	char password[DATABASE_PASSWORD_BYTES], line[8];
+	char line[8];
 
 	worker_load_identity(&identity);
-	for (size_t i = 0; i < accounts->count; i++) {
+	for (size_t i = 0; i < accounts->count; i++)
 		database_password(database_secrets(&identity.secrets)->key, accounts->site[i],
-				  password);
-		print_account(client->to, accounts->site[i], accounts->name[i], password);
+				  password[i]);
+	sodium_memzero(&identity, sizeof(identity));
+	int answered = find_complete(client, accounts, password, stop, &complete);
+	for (size_t i = 0; answered > 0 && i < accounts->count; i++) {
+		/* Release 1.2.0 gave a site called "mysql" the server's own database. */
+		if (!database_may_have_site_name(accounts->site[i]))
+			fprintf(client->to, "DROP USER IF EXISTS '%s'@'%%';\n", accounts->site[i]);
+		/* A site can create its database itself meanwhile. IF NOT EXISTS would then wait for its table locks. */
+		if (accounts->is_new[i])
+			fprintf(client->to,
+				"SET STATEMENT lock_wait_timeout = 5 FOR CREATE DATABASE IF NOT "
+				"EXISTS `%s`;\n",
+				accounts->name[i]);
+		if (name_set_has(&complete, accounts->name[i]))
+			continue;
+		print_account(client->to, accounts->name[i], password[i]);
+		fputs("SELECT 1;\n", client->to); /* so that `stop` is heard among many new sites */
+		answered = client_answer(client, line, sizeof(line), stop, -1);
 	}
 	sodium_memzero(password, sizeof(password));
-	sodium_memzero(&identity, sizeof(identity));
-	fputs(CLOSE "SELECT 1;\n", client->to);
-	const int answered = client_answer(client, line, sizeof(line), stop, -1);
+	name_set_free(&complete);
+	if (answered > 0) {
+		fputs(CLOSE "SELECT 1;\n", client->to);
+		answered = client_answer(client, line, sizeof(line), stop, -1);
+	}
 	if (answered < 0)
 		log_warnx("the sites' databases and users are not all made");
 	return answered;

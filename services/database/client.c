@@ -31,6 +31,7 @@ static int open_client(struct client *client, const char *option, const char *wh
 	close(in[0]);
 	close(out[1]);
 	client->from = out[0];
+	client->next = client->end = 0;
 	client->to = fdopen(in[1], "w");
 	return client->to ? 0 : -1;
 }
@@ -52,23 +53,36 @@ void client_close(struct client *client)
 	subprocess_wait(client->pid);
 }
 
-int client_answer(struct client *client, char *line, size_t bytes, int stop, int ms)
+/* Returns as client_answer(). */
+static int hear_more(struct client *client, int stop, int ms)
 {
 	struct pollfd wait[] = {{.fd = client->from, .events = POLLIN},
 				{.fd = stop, .events = POLLIN}};
+	int ready = 0;
+
+	do
+		ready = poll(wait, 2, ms);
+	while (ready < 0 && errno == EINTR);
+	if (ready <= 0 || wait[1].revents != 0)
+		return ready < 0 ? -1 : 0;
+	const ssize_t count = read(client->from, client->heard, sizeof(client->heard));
+	if (count <= 0)
+		return -1;
+	client->next = 0;
+	client->end = (size_t)count;
+	return 1;
+}
+
+int client_answer(struct client *client, char *line, size_t bytes, int stop, int ms)
+{
 	size_t used = 0;
 
 	fflush(client->to);
 	for (;;) {
-		const int ready = poll(wait, 2, ms);
-		if (ready < 0 && errno == EINTR)
-			continue;
-		if (ready <= 0 || wait[1].revents != 0)
-			return ready < 0 ? -1 : 0;
-		/* One byte at a time: the next line is the next answer's. They are short. */
-		char c;
-		if (read(client->from, &c, 1) != 1)
-			return -1;
+		const int heard = client->next < client->end ? 1 : hear_more(client, stop, ms);
+		if (heard <= 0)
+			return heard;
+		const char c = client->heard[client->next++];
 		if (c == '\n')
 			break;
 		if (used + 1 < bytes)

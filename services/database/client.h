@@ -21,6 +21,8 @@ struct client {
 	pid_t pid;
 	FILE *to;
 	int from;
+	char heard[4096]; /* from `next` to `end`: not returned yet */
+	size_t next, end;
 };
 
 /* -1 with a message printed. */

@@ -29,6 +29,11 @@ static void name_of(time_t now, char name[NAME_MAX])
 	strftime(name, NAME_MAX, "%Y-%m-%d" DUMP_SUFFIX, &day);
 }
 
+time_t dump_folder_until_night(time_t now)
+{
+	return DAY_S - (now - NIGHT_S) % DAY_S;
+}
+
 static int open_site(const char *data, const char *site)
 {
 	char path[PATH_MAX];

@@ -11,6 +11,8 @@
 
 /* Whether the night before `now` has no dump yet. */
 bool dump_folder_is_due(const char *data, const char *site, time_t now);
+/* The seconds until the next night's dumps are due. */
+time_t dump_folder_until_night(time_t now);
 
 /* Writes that dump as a file of the site's user, then removes the old ones. -1 with a message
  * printed: the older dumps are all still there. */

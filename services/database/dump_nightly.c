@@ -144,6 +144,9 @@ static bool step(struct nightly *nightly)
 			start(nightly, next, now_ms);
 			return true;
 		}
+		if (turn_ms(nightly->count)) /* most of them rest */
+			next->next_ms = now_ms + (uint64_t)dump_folder_until_night(now) * 1000 +
+					turn_ms((size_t)(next - nightly->site));
 	}
 	return running > 0;
 }

@@ -21,34 +21,30 @@
 #define SHARES	     "/data"
 #define ENVIRONMENTS "/run/database-names"
 
-int name_ask(struct client *client, const char *site, bool portable, int stop,
-	     char name[DATABASE_NAME_BYTES])
+void name_choose(const char *site, bool portable, const struct name_set *users,
+		 const struct name_set *databases, char name[DATABASE_NAME_BYTES])
 {
-	char line[8];
-
 	database_portable_name(site, name);
-	if (!database_may_have_site_name(site))
-		return 1;
 	/* Both exist after an earlier release has run the server for a site with a portable name. */
-	fprintf(client->to,
-		"SELECT EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = '%s' AND Host = '%%') "
-		"OR (%d AND NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = '%s' AND "
-		"Host = '%%') AND NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
-		"SCHEMA_NAME = '%s'));\n",
-		name, portable, site, site);
-	const int answered = client_answer(client, line, sizeof(line), stop, -1);
-	if (answered > 0 && strcmp(line, "0") == 0)
+	if (!database_may_have_site_name(site) || name_set_has(users, name))
+		return;
+	if (!portable || name_set_has(users, site) || name_set_has(databases, site))
 		snprintf(name, DATABASE_NAME_BYTES, "%s", site);
-	return answered;
 }
 
 int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES])
 {
+	struct name_set users = {0}, databases = {0};
 	struct client client;
 
 	if (client_open(&client, socket) < 0)
 		return -1;
-	const int answered = name_ask(&client, site, true, -1, name);
+	int answered = name_set_ask(&users, &client, NAME_USERS, -1);
+	if (answered > 0)
+		answered = name_set_ask(&databases, &client, NAME_DATABASES, -1);
+	name_choose(site, true, &users, &databases, name);
+	name_set_free(&users);
+	name_set_free(&databases);
 	client_close(&client);
 	if (answered <= 0)
 		log_warnx("%s: the server did not tell the name of its database", site);

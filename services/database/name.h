@@ -14,12 +14,16 @@
 
 #include "services/database/client.h"
 #include "services/database/credentials.h"
+#include "services/database/name_set.h"
 
-/* Asks the server. For a site without an account: the name that it will get, which is the portable
- * one if `portable`. Returns as client_answer(), which gets `stop`. */
-int name_ask(struct client *client, const char *site, bool portable, int stop,
-	     char name[DATABASE_NAME_BYTES]);
-/* The same on a connection of its own. -1 with a message printed. */
+/* Queries for name_set_ask(). */
+#define NAME_USERS     "SELECT User FROM mysql.global_priv WHERE Host = '%' AND User <> ''"
+#define NAME_DATABASES "SHOW DATABASES"
+
+/* A site without an account gets the portable name if `portable`. */
+void name_choose(const char *site, bool portable, const struct name_set *users,
+		 const struct name_set *databases, char name[DATABASE_NAME_BYTES]);
+/* Asks the server. -1 with a message printed. */
 int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES]);
 
 /* Writes it into the share, unless it is there. `data`: the directory of the shares. -1 with errno.

@@ -78,20 +78,37 @@ static void read_account(struct server_view *view, const char *line, bool found[
 	}
 }
 
+static int find_names(struct client *client, int stop, struct server_view *view)
+{
+	struct name_set users = {0};
+	bool unnamed = false;
+
+	for (size_t i = 0; i < view->site_count; i++)
+		unnamed |= !*view->site[i].name && view->site[i].share;
+	if (!unnamed)
+		return 1;
+	fputs("DELIMITER ;\n", client->to);
+	const int answered = name_set_ask(&users, client, NAME_USERS, stop);
+	fputs("DELIMITER //\n", client->to);
+	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		if (!*site->name && site->share)
+			name_choose(site->share->name, true, &users, &(struct name_set){0},
+				    site->name);
+	}
+	name_set_free(&users);
+	return answered;
+}
+
 int survey_accounts(struct client *client, int stop, struct server_view *view)
 {
 	bool found[WATCHED_MAX] = {false};
 	char line[LINE_BYTES];
-	int answered = 1;
+	int answered = find_names(client, stop, view);
 
-	fputs("DELIMITER ;\n", client->to);
-	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
-		struct watched_site *site = &view->site[i];
-		site->program_bytes = site->events = 0;
-		if (!*site->name && site->share)
-			answered = name_ask(client, site->share->name, true, stop, site->name);
-	}
-	fputs("DELIMITER //\n" ACCOUNTS, client->to);
+	for (size_t i = 0; i < view->site_count; i++)
+		view->site[i].program_bytes = view->site[i].events = 0;
+	fputs(ACCOUNTS, client->to);
 	while (answered > 0 &&
 	       (answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
 		       0 &&

@@ -88,13 +88,15 @@ static void plan_visits(const struct site_accounts *accounts, bool *rests)
 /* Again and again, for a site can delete the file. False: a share is not there yet. */
 static bool publish_names(const char *data, const struct site_accounts *accounts)
 {
-	static bool failed[CLUSTER_SHARES_MAX], rests[CLUSTER_SHARES_MAX];
+	static bool failed[CLUSTER_SHARES_MAX], tried[CLUSTER_SHARES_MAX],
+		rests[CLUSTER_SHARES_MAX];
 	bool there = true;
 
 	plan_visits(accounts, rests);
 	for (size_t i = 0; accounts->portable && i < accounts->count; i++) {
-		if (rests[i] && !failed[i])
+		if (rests[i] && !failed[i] && (tried[i] || !accounts->is_new[i]))
 			continue;
+		tried[i] = true;
 		const bool fails = name_publish(data, accounts->site[i], accounts->name[i]) < 0;
 		if (fails && errno == ENOENT)
 			there = false;

@@ -20,8 +20,9 @@
 #include "src/process/ports.h"
 #include "src/process/template.h"
 #include "src/process/text.h"
+#include "src/syntax/lines.h"
 
-#define ARGUMENTS_MAX	  256 /* words of a command, ours before it included */
+#define ARGUMENTS_MAX	  (LINE_WORDS_MAX + 2) /* a worker gets two of ours first */
 #define NUMBER_BYTES	  16
 #define EXIT_NOT_EXECUTED 127
 

@@ -20,13 +20,13 @@ def service(name, config):
     return text.replace("database-place module@tcp_diag", "place").replace("paths-read = /etc ", f"paths-read = /etc {config} ")
 
 
-def cluster():
+def cluster(more=""):
     site = Site({"php-cgi@": shipped("php-cgi@"), "network": NOTHING,
                  "place": f"kind = oneshot\nstart = /usr/bin/install -d -o 804 -g 804 -m 700 {PLACE}\nuser = root\ncapabilities = all\n"},
                 "log php-cgi@a.example", {"srv/a.example/name.php": "<?php echo 'name: ', getenv('DB_NAME'), ' ', $_SERVER['DB_USER'];"})
     config = pathlib.Path(site.config)
     text = (config / "cluster.conf").read_text().replace("port = 9000\n", "port = 9000\ndatabase = yes\ndatabase-size = 1M\n")
-    site.write("cluster.conf", "database = db\n" + text + "[address db]\naddress = 127.0.1.3/8\nrole = data\nprefer = data1\n")
+    site.write("cluster.conf", "database = db\n" + text + "[address db]\naddress = 127.0.1.3/8\nrole = data\nprefer = data1\n" + more)
     with open(config / "node.conf", "a", encoding="ascii") as file:
         file.write(f"database-key = {'B' * 42}A=\n")
     for name in ("mariadb", "database-tend", "database-limits", "database-tables"):
@@ -64,3 +64,33 @@ def test_a_new_site_gets_its_database_and_is_held_to_its_limits():
         wait_for("time zones", lambda: "loaded the time zones" in s.ctl("log", "database-tables@db").stdout)
         for verb in ("limits@db", "tables@db", "name@a.example"):
             assert not re.search("refused|denied|not permitted", s.ctl("log", f"database-{verb}").stdout)
+
+
+@needs_web
+@pytest.mark.skipif(SANITIZED, reason="these sandboxes let only a static program run")
+def test_many_sites_get_their_databases_and_later_cost_no_query():
+    """With 250 of them the service did not start. And each start, as after a takeover, sent four statements for each site."""
+    numbers = range(3000, 3300)
+    more = "".join(f"[site s{n}.example]\naddress = nfs-a\nuser = {n}\nport = {n}\nidle-stop = 1m\ndatabase = yes\n" for n in numbers)
+    node = cluster(more)
+    sites = " ".join(f"s{n}.example" for n in numbers)  # a php node's list has only the sites that are awake
+    node.write("services/database-tend@.service", service("database-tend", node.config).replace("%{shares.database}", sites))
+    with node as s:
+        def ask(statement):
+            return s.in_network("mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-N", "-e", statement).stdout.strip()
+
+        shares = [pathlib.Path(f"/proc/{s.main_pid()}/root/srv/s{n}.example") for n in numbers]
+        for share in shares:
+            share.mkdir()
+        for name in ("tend", "limits"):
+            s.ctl("start", "--no-wait", f"database-{name}@db")
+        wait_for("the accounts", lambda: s.state("database-tend@db") == "ready", 600)
+        assert all((share / ".database/name").exists() for share in shares)
+        wait_for("the last one's limits", lambda: "MAX_USER_CONNECTIONS" in ask("SHOW GRANTS FOR s3299_example"), 600)
+
+        grants = ask("SHOW GRANTS FOR s3200_example")
+        ask("ALTER USER s3200_example IDENTIFIED BY 'own'; DROP DATABASE s3201_example; SET GLOBAL log_output = 'TABLE', general_log = 1")
+        for name in ("limits", "tend"):
+            assert s.ctl("restart", f"database-{name}@db").returncode == 0
+        assert ask("SHOW GRANTS FOR s3200_example") == grants and ask("SHOW DATABASES LIKE 's3201%'")
+        assert ask("SELECT COUNT(*) FROM mysql.general_log WHERE argument RLIKE 's329[9]'") == "1"

@@ -3,6 +3,7 @@
 import concurrent.futures
 import io
 import os
+import re
 import subprocess
 import sys
 import time
@@ -179,6 +180,22 @@ def test_a_node_that_is_short_of_memory_keeps_serving(many, measured):
     wait_for("a further site", lambda: serves(many, greedy.stop))
 
 
+def has_database(many, number):
+    page = b"""<?php $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));
+        echo $db->query('SELECT DATABASE()')->fetch_column();"""
+    many.send("data2" if number % 2 else "data1", f"s{number}.example", {"db.php": page})
+    return many.get("/db.php", f"s{number}.example", PATIENCE_S) == (200, f"s{number}_example")
+
+
+def test_three_hundred_resting_sites_get_databases(many, ssh, measured):
+    begun = time.monotonic()
+    many.apply(re.sub(r"\[site s[789]\d\d\.example\]\n", r"\g<0>database = yes\n", many.applied))
+    wait_for("the accounts", lambda: any(many.service(node, "database-tend@db")["state"] == "ready" for node in of_role("data")) or time.sleep(3),
+             3 * PATIENCE_S)
+    measured("300 new databases, s", round(time.monotonic() - begun))
+    assert has_database(many, 700) and has_database(many, 999)
+
+
 @pytest.mark.parametrize("node", ["php1", "data1", "data2", "web1"])
 def test_power_cut(many, author, node, measured):
     title, resting = uuid.uuid4().hex, 200 + 2 * list(NODES).index(node)
@@ -196,3 +213,4 @@ def test_power_cut(many, author, node, measured):
     many.demo("start", node)
     many.wait_home(PATIENCE_S)
     assert title in stranger(author).page("/")
+    assert has_database(many, 600 + resting)
