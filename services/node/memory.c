@@ -13,28 +13,13 @@
 
 #include "services/node/feature.h"
 #include "src/base/log.h"
+#include "src/kernel/meminfo.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS 5000
 #define SHORT	3  /* so many times: a page may take much for a moment */
 #define LITTLE	12 /* a part of so many of the whole is too little … */
 #define ENOUGH	8  /* … and one of so many is enough again */
-#define MIB_KIB 1024
-
-/* In KiB. MemAvailable: what programs could have, the files in memory that nobody needs included. */
-static bool read_memory(const char *path, uint64_t *all, uint64_t *available)
-{
-	char line[128];
-	int found = 0;
-	FILE *file = fopen(path, "re");
-
-	while (file && found < 2 && fgets(line, sizeof(line), file))
-		found += sscanf(line, "MemTotal: %" SCNu64, all) == 1 ||
-			 sscanf(line, "MemAvailable: %" SCNu64, available) == 1;
-	if (file)
-		fclose(file);
-	return found == 2;
-}
 
 static void tell(uint64_t all, uint64_t available)
 {
@@ -44,7 +29,7 @@ static void tell(uint64_t all, uint64_t available)
 		 "memory: only %" PRIu64 " of %" PRIu64
 		 " MiB are available: the machine is slow, and "
 		 "needs more",
-		 available / MIB_KIB, all / MIB_KIB);
+		 available >> 20, all >> 20);
 	worker_alarm(text, false);
 }
 
@@ -57,7 +42,7 @@ int memory_worker(int argc, char **argv)
 		return 2;
 	}
 	for (unsigned times = 0;; poll(NULL, 0, LOOK_MS)) {
-		if (!read_memory(argv[1], &all, &available))
+		if (!meminfo_read(argv[1], &all, &available))
 			fatal("read %s", argv[1]);
 		if (available < all / LITTLE && ++times == SHORT)
 			tell(all, available);

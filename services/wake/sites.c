@@ -15,6 +15,7 @@
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
 #include "src/config/config.h"
+#include "src/kernel/meminfo.h"
 #include "src/kernel/tcp_abort.h"
 #include "src/kernel/tcp_look.h"
 #include "src/process/cgroup.h"
@@ -116,22 +117,6 @@ void sites_load(struct waker *w, const struct cluster *before)
 }
 
 /* ---- what the plan needs to know */
-
-static uint64_t kib_after(const char *text, const char *label)
-{
-	const char *at = strstr(text, label);
-
-	return at ? strtoull(at + strlen(label), NULL, 10) << 10 : 0;
-}
-
-static void read_memory(struct room *room)
-{
-	char text[256];
-
-	small_file_read(AT_FDCWD, "/proc/meminfo", text, sizeof(text));
-	room->total_bytes = kib_after(text, "MemTotal:");
-	room->available_bytes = kib_after(text, "MemAvailable:");
-}
 
 static void note_tasks(struct waker *w)
 {
@@ -293,7 +278,8 @@ int sites_step(struct waker *w)
 	const struct cluster *cluster = w->context.cluster;
 	int wait_ms = (int)(60 - (time(NULL) + TASK_LEAD_S) % 60) * 1000;
 
-	read_memory(&w->room);
+	if (!meminfo_read("/proc/meminfo", &w->room.total_bytes, &w->room.available_bytes))
+		log_warn("read /proc/meminfo");
 	note_tasks(w);
 	for (size_t i = 0; i < cluster->share_count; i++)
 		if (w->sleeper[i].awake &&

@@ -21,10 +21,11 @@
 
 enum { PAGES = 3, SESSIONS = 4 }; /* the listening sockets */
 
-#define CLIENTS_MAX	 1024
-#define SITE_CLIENTS_MAX 128
-#define ROOM_MS		 20000 /* a client waits so long for memory */
-#define START_MS	 60000 /* and so long for the site's services */
+#define CLIENTS_MAX    1024
+#define SITE_DIVISOR   7
+#define REFUSAL_LOG_MS 1000
+#define ROOM_MS	       20000 /* a client waits so long for memory */
+#define START_MS       60000 /* and so long for the site's services */
 
 struct client {
 	int fd; /* -1: `relay` has it */
@@ -35,6 +36,7 @@ struct client {
 };
 
 struct clients {
+	uint64_t refused_ms;
 	size_t count;
 	struct client client[CLIENTS_MAX];
 };
@@ -47,17 +49,18 @@ static const struct cluster_share *site_of(const struct waker *w, const struct c
 	return site ? w->site_at[site->port] : NULL;
 }
 
+/* A site gets a part of the free places, so flooded sites leave some for the others. */
 static bool has_room(const struct clients *all, const char *site)
 {
 	size_t same = 0;
 
 	for (size_t i = 0; i < all->count; i++)
 		same += strcmp(all->client[i].site, site) == 0;
-	return all->count < CLIENTS_MAX && same < SITE_CLIENTS_MAX;
+	return same * SITE_DIVISOR < CLIENTS_MAX - all->count;
 }
 
 /* lighttpd responds with 503 if a connection is closed. */
-static void accept_clients(const struct waker *w, struct clients *all, int listener)
+static void accept_clients(struct waker *w, struct clients *all, int listener)
 {
 	for (int fd = 0; (fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
 		struct client client = {
@@ -68,10 +71,18 @@ static void accept_clients(const struct waker *w, struct clients *all, int liste
 		const struct cluster_share *site = w->site_at[ntohs(to.sin_port) % STEER_PORTS];
 		if (site)
 			memcpy(client.site, site->name, NAME_BYTES);
-		if ((site || client.session) && has_room(all, client.site))
+		const bool known = site || client.session;
+		if (known && has_room(all, client.site)) {
 			all->client[all->count++] = client;
-		else
-			close(fd);
+			continue;
+		}
+		close(fd);
+		if (known && w->room.now_ms >= all->refused_ms + REFUSAL_LOG_MS) {
+			all->refused_ms = w->room.now_ms;
+			sites_alarm(
+				w, site,
+				"requests were refused, because too many wait for a site to wake");
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import sys
 
 import pytest
@@ -21,7 +22,7 @@ from unpacked import PHP_VERSION
 CLONE_NEWNET = 0x40000000
 NODES = test_web_server.CLUSTER.partition("[share")[0]
 ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes")
-SERVICES = "log lighttpd wake php-cgi@%{shares} warm-up@%{shares.warm-up} cron@%{shares.cron} command@%{shares}"
+SERVICES = "log lighttpd wake php-cgi@%{shares} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} cron@%{shares.cron} command@%{shares}"
 
 
 def sites(**keys):
@@ -61,6 +62,12 @@ class Front(test_web_server.Site):
         done = self.supervised.ctl("reload")
         assert done.returncode == 0, done.stderr
         return done.stdout
+
+    def flood(self, stack, host, paths):
+        """Sends the requests and reads no response. `stack` closes the connections."""
+        for path in paths:
+            stack.enter_context(socket.create_connection(("127.0.0.1", self.port))).sendall(
+                f"GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
 
     def away(self, _share):
         return pathlib.Path(self.place, "srv", "..at-nfs.away")

@@ -1,8 +1,10 @@
 """Sites with `idle-stop`: no services until a request, a command or a task needs them."""
 
 import concurrent.futures
+import contextlib
 import pathlib
 import random
+import resource
 import subprocess
 import time
 
@@ -90,6 +92,18 @@ def test_a_page_cannot_reach_a_neighbour_and_may_finish_early():
         before = node.supervised.status("php-cgi@b.example")["pid"]
         node.supervised.replace("wake")
         assert node.tell("/") and node.supervised.status("php-cgi@b.example")["pid"] == before
+
+
+def test_flooded_sites_leave_room_for_another_to_wake():
+    """Their mounts hang, so their requests keep waiting."""
+    node = Front(sites(b="", **{f"stuck{number}": "" for number in range(8)}))
+    node.supervised.write("services/share@.service", "kind = oneshot\nstart = /bin/sh -c \"test %i = b.example || exec sleep 600\"\n")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with node, contextlib.ExitStack() as stack:
+        for number in range(8):
+            node.flood(stack, f"stuck{number}.example", ["/index.php"] * 130)
+        wait_for("the alarm", lambda: "too many wait" in node.supervised.ctl("why").stdout)
+        assert node.tell("/")
 
 
 def test_a_command_and_a_task_wake_a_site_without_its_workers():
