@@ -20,6 +20,8 @@
 #define COLLECT_MS     10000
 #define GRACE_MIN_S    10 /* after its life, a copy is served while the next is fetched */
 
+#define NO_FILE 421 /* served.lua */
+
 #define USE_STALE   "504 Stale\r\n"
 #define ASK_ONCE    "599 Direct\r\n"
 #define ASK_A_WHILE "599 Direct\r\nCache-Control: max-age=3\r\n"
@@ -192,6 +194,16 @@ static const char *passing_objection(const struct fetch *f)
 		       : NULL;
 }
 
+/* nginx has removed the client's cookie, in the hope for a static file. */
+static bool needs_cookie(const struct fetch *f)
+{
+	const char *cache = head_value(f->request.text, "Site-Cache");
+
+	return memmem(cache, (size_t)line_length(cache), " file", 5) &&
+	       (head_status(f->response.text) == NO_FILE ||
+		*head_value(f->response.text, "Site-Page"));
+}
+
 static void judge(struct fetch *f)
 {
 	const char *passing = passing_objection(f);
@@ -232,7 +244,9 @@ static void ask_server(struct fetch *f, bool was_slow)
 		return;
 	if (loop_now_ms() >= begun_ms + STALE_AFTER_MS && head_status(f->response.text) < 500)
 		pages_note(f->key, NOTE_SLOW);
-	if (in_time)
+	if (in_time && needs_cookie(f))
+		tell_nginx(f, ASK_A_WHILE);
+	else if (in_time)
 		judge(f);
 }
 

@@ -21,16 +21,23 @@
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
+#include "src/kernel/knock.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 enum { NGINX = 3, NODES = 4 }; /* the listening sockets */
 
-#define RETRY_MS 1000
+#define RETRY_MS    1000
+#define HTTP_PORT   80
+#define ALARM_TRIES 10
+
+/* A sender's exit code. Only a node that serves clients can show them old pages. */
+enum { CONFIRMED, NODE_OFF, NODE_SERVES };
 
 /* Purges are numbered. */
 struct peer {
 	uint64_t confirmed, sent, retry_ms;
+	unsigned ignored; /* tries in a row that ended with NODE_SERVES */
 	pid_t sender;
 };
 
@@ -57,7 +64,7 @@ static int take_request(void *owner, int requests, const char *name, int depth)
 	return 0;
 }
 
-static bool send_unconfirmed(const struct service *s, size_t node)
+static int send_unconfirmed(const struct service *s, size_t node)
 {
 	static struct buffer lines;
 	const struct cluster *cluster = s->context.cluster;
@@ -67,7 +74,10 @@ static bool send_unconfirmed(const struct service *s, size_t node)
 		if (s->last_purge[cluster->share[i].port] > s->peer[node].confirmed)
 			fprintf(lines.stream, "%s\n", cluster->share[i].name);
 	buffer_end(&lines);
-	return purge_send(&cluster->node[node], lines.text);
+	if (purge_send(&cluster->node[node], lines.text))
+		return CONFIRMED;
+	return knock(cluster->node[node].address.address, HTTP_PORT, RETRY_MS) == 0 ? NODE_SERVES
+										    : NODE_OFF;
 }
 
 /* Returns whether any node is behind. */
@@ -87,9 +97,36 @@ static bool tell_peers(struct service *s)
 		peer->sent = s->purges;
 		peer->sender = subprocess_fork(SUBPROCESS_UNBLOCK);
 		if (peer->sender == 0)
-			_exit(!send_unconfirmed(s, i));
+			_exit(send_unconfirmed(s, i));
 	}
 	return behind;
+}
+
+static void set_alarm(const struct service *s)
+{
+	char text[200] = "";
+
+	for (size_t i = 0; i < s->context.cluster->node_count; i++)
+		if (s->peer[i].ignored >= ALARM_TRIES)
+			snprintf(text, sizeof(text),
+				 "page-cache: %s confirms no purge on TCP port %d, and may serve "
+				 "old pages",
+				 s->context.cluster->node[i].name, PURGE_PORT);
+	worker_alarm(text, false);
+}
+
+static void note_result(const struct service *s, struct peer *peer, int status)
+{
+	const bool had_alarm = peer->ignored >= ALARM_TRIES;
+
+	peer->sender = 0;
+	peer->ignored = WEXITSTATUS(status) == NODE_SERVES ? peer->ignored + 1 : 0;
+	if (status == CONFIRMED)
+		peer->confirmed = peer->sent;
+	else
+		peer->retry_ms = loop_now_ms() + RETRY_MS;
+	if (had_alarm != (peer->ignored >= ALARM_TRIES))
+		set_alarm(s);
 }
 
 static void reap(struct service *s)
@@ -100,10 +137,7 @@ static void reap(struct service *s)
 		pages_end_fetch(pid);
 		for (struct peer *peer = s->peer; peer < s->peer + CLUSTER_NODES_MAX; peer++)
 			if (peer->sender == pid)
-				*peer = status == 0 ? (struct peer){.confirmed = peer->sent}
-						    : (struct peer){.confirmed = peer->confirmed,
-								    .retry_ms = loop_now_ms() +
-										RETRY_MS};
+				note_result(s, peer, status);
 	}
 }
 

@@ -13,13 +13,13 @@
 #include "src/base/loop.h"
 #include "src/base/tree.h"
 
-#define NOTES		 16384
-#define NOTE_MASK	 UINT64_C(3)
-#define FETCHES_MAX	 128
-#define SITE_FETCHES_MAX 24
-#define MEASURE_MS	 1000
-#define PAGE_BYTES	 4096
-#define ORPHAN_S	 (13L * 3600) /* nginx may forget a file that it was told not to use */
+#define NOTES	     16384
+#define NOTE_MASK    UINT64_C(3)
+#define FETCHES_MAX  128
+#define SITE_DIVISOR 4 /* a site gets this part of the free places, so slow sites leave some */
+#define MEASURE_MS   1000
+#define PAGE_BYTES   4096
+#define ORPHAN_S     (13L * 3600) /* nginx may forget a file that it was told not to use */
 
 static struct shared {
 	struct usage {
@@ -136,12 +136,17 @@ bool pages_begin_fetch(const struct cluster_share *site, uint64_t key)
 {
 	struct fetch *const end = shared->fetch + FETCHES_MAX;
 	const pid_t pid = getpid();
-	size_t own = 0;
+	size_t own = 0, vacant = 0;
 
-	for (const struct fetch *fetch = shared->fetch; fetch < end; fetch++)
-		if (fetch->pid && fetch->port == site->port &&
-		    (fetch->key == key || ++own == SITE_FETCHES_MAX))
+	for (const struct fetch *fetch = shared->fetch; fetch < end; fetch++) {
+		const bool is_own = fetch->pid && fetch->port == site->port;
+		if (is_own && fetch->key == key)
 			return false;
+		own += is_own;
+		vacant += !fetch->pid;
+	}
+	if (own * SITE_DIVISOR >= vacant)
+		return false;
 	for (struct fetch *fetch = shared->fetch; fetch < end; fetch++)
 		if (atomic_compare_exchange_strong(&fetch->pid, &(pid_t){0}, pid)) {
 			fetch->key = key;

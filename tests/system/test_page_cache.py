@@ -1,6 +1,7 @@
 """The page cache and compression, with the real nginx, lighttpd and PHP."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import os
@@ -119,11 +120,38 @@ def test_a_purge_reaches_a_web_node_that_was_away(node):
         wait_for("a new page", lambda before=before: node.ask(path).body != before)
     assert node.ask(path, host="a.example").body == neighbour
     assert "web2 is not purged" in node.supervised.ctl("cache", "purge", "b.example").stderr
+    wait_for("the alarm", lambda: "web2 confirms no purge" in node.supervised.ctl("why").stdout)  # port 80 is open on its address
     with socket.create_server(("127.0.0.5", 497)) as web2:
         web2.settimeout(60)
         with web2.accept()[0] as connection:
             assert b"b.example\n" in connection.recv(100)
             connection.send(b"\0")
+    wait_for("the alarm's end", lambda: "no purge" not in node.supervised.ctl("why").stdout)
+
+
+def test_a_client_with_a_cookie_gets_cached_files_but_no_page_that_looks_like_one(node):
+    node.file("b.example", "style.css", "p {}")
+    assert cached(node, "/style.css", Cookie="id=1").body == b"p {}"
+    assert result(node, "/style.css", Cookie="id=1", Cache_Control="no-cache") == "pass: cookie"
+    node.file("b.example", "photo.php", "<?php file_put_contents('runs.txt', $who = $_COOKIE['id'] ?? '-', FILE_APPEND); echo $who;")
+    assert cached(node, "/photo.php/me.jpg").body == b"-"
+    assert [node.ask("/photo.php/me.jpg", Cookie=f"id={who}").body for who in (1, 2)] == [b"1", b"2"]
+    assert node.ask("/photo.php/me.jpg").body == b"-"
+    assert node.path("b.example", "runs.txt").read_text() == "-12"
+
+
+def test_slow_sites_do_not_keep_another_out_of_the_cache():
+    slow = [f"slow{number}" for number in range(6)]
+    with Front(sites(**dict.fromkeys([*slow, "b"], "page-cache = 1h\nworkers = 1"))) as own, contextlib.ExitStack() as stack:
+        for name in [*slow, "b"]:
+            own.file(f"{name}.example", "page.php", PAGE)
+            own.tell("/", host=f"{name}.example")
+        for name in slow:
+            own.flood(stack, f"{name}.example", [page(us=600 * 10**6) for _ in range(30)])
+        wait_for("all at lighttpd", lambda: pathlib.Path("/proc/thread-self/net/tcp").read_text().count(":0051 01 ") >= 180)
+        assert result(own, page()) == "miss"
+        for name in slow:
+            own.supervised.ctl("kill", f"php-cgi@{name}.example", "KILL")
 
 
 def test_a_site_fills_only_its_own_share(node):
