@@ -191,6 +191,11 @@ int bundle_add_cluster_file(struct bundle *bundle, const char *text)
 		   &(struct tar_file){.name = CLUSTER_FILE, .data = text, .bytes = strlen(text)});
 }
 
+int bundle_add_all(struct bundle *bundle, const char *archive, size_t bytes)
+{
+	return add_archive(bundle, archive, bytes, false);
+}
+
 int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes)
 {
 	return add_archive(bundle, archive, bytes, true);

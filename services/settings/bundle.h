@@ -21,6 +21,8 @@ struct bundle {
 int bundle_read(struct bundle *bundle, const char *path);
 /* To an empty bundle. -1 with a message. */
 int bundle_add_cluster_file(struct bundle *bundle, const char *text);
+/* Likewise, the files of an archive. */
+int bundle_add_all(struct bundle *bundle, const char *archive, size_t bytes);
 /* Another archive's files, which are to be there as well: its services and profiles. -1: said. */
 int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes);
 

@@ -84,11 +84,9 @@ static bool ask_for(struct channel *channel, int64_t before, struct present *pre
 	}
 	present->number = message.number;
 	present->bundle.used = 0;
-	if (message.type != SETTINGS_TAKE || message.bytes > sizeof(present->bundle.archive))
+	if (message.type != SETTINGS_TAKE)
 		return true;
-	memcpy(present->bundle.archive, message.data, message.bytes);
-	present->bundle.used = message.bytes;
-	return true;
+	return bundle_add_all(&present->bundle, (const char *)message.data, message.bytes) == 0;
 }
 
 /* ---- what is different */
@@ -220,14 +218,17 @@ static bool read_new(const struct client_options *options, struct channel *chann
 	if (options->back) {
 		if (present->number > 0 && !ask_for(channel, present->number, new))
 			return false;
-		if (present->number > 0 && new->number > 0)
-			return true;
-		log_warnx("there are no settings before the present ones");
+		if (present->number == 0 || new->number == 0) {
+			log_warnx("there are no settings before the present ones");
+			return false;
+		}
+		if (present->bundle.folders && !new->bundle.folders)
+			log_warnx("warning: the applied services and profiles stay, because the "
+				  "earlier settings have none; `apply DIR` replaces them");
+	} else if (bundle_read(&new->bundle, path && strcmp(path, "-") != 0 ? path : NULL) < 0 ||
+		   !is_fresh(options, &new->bundle, present->number)) {
 		return false;
 	}
-	if (bundle_read(&new->bundle, path && strcmp(path, "-") != 0 ? path : NULL) < 0 ||
-	    !is_fresh(options, &new->bundle, present->number))
-		return false;
 	return new->bundle.folders || present->number == 0 ||
 	       bundle_add_folders(&new->bundle, present->bundle.archive, present->bundle.used) == 0;
 }

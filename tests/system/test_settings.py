@@ -203,3 +203,15 @@ def test_a_change_of_a_template_alone_is_applied(sites):
         (folder / "cluster.conf").write_text(sites.cluster_file())
         (folder / "services/own/own.conf.in").write_text(text)
         assert "services/own/own.conf.in" in sites.apply(str(folder), "--force").stdout
+
+
+def test_going_back_does_not_claim_to_remove_applied_services(sites):
+    folder = sites.directory / "whole"
+    for name in ("php1", "data1"):
+        shutil.copytree(os.path.join(sites.nodes[name].supervised.config, "services"), folder / "services", dirs_exist_ok=True)
+    sites.shares["b.example"] = 1002
+    (folder / "cluster.conf").write_text(sites.cluster_file())
+    sites.apply(str(folder))
+    answer = sites.apply("--back")
+    assert "services and profiles stay" in answer.stderr and "services/" not in answer.stdout
+    sites.wait_sites("a.example")
