@@ -46,6 +46,7 @@ struct teller {
 	unsigned char handle[HANDLE_BYTES];
 	size_t handle_bytes; /* 0: none */
 	char path[PATH_MAX]; /* "": it is no share's, or is no more */
+	bool names_told;     /* each path costs each php node a request to the file server */
 };
 
 static void drop(int *fd)
@@ -97,6 +98,7 @@ static void find(struct teller *t, const struct file_handle *handle)
 	if (bytes == t->handle_bytes && memcmp(t->handle, handle, bytes) == 0)
 		return;
 	t->path[0] = '\0';
+	t->names_told = false;
 	t->handle_bytes = bytes <= sizeof(t->handle) ? bytes : 0;
 	memcpy(t->handle, handle, t->handle_bytes);
 	const int fd = (int)syscall(SYS_open_by_handle_at, t->root, handle, O_PATH | O_CLOEXEC);
@@ -125,8 +127,10 @@ static void take(struct teller *t, const struct fanotify_event_metadata *event)
 		if (info->hdr.info_type != FAN_EVENT_INFO_TYPE_DFID_NAME)
 			continue;
 		find(t, handle);
-		if (t->path[0] && (event->mask & OF_NAMES))
+		if (t->path[0] && (event->mask & OF_NAMES) && !t->names_told) {
 			tell(t, "");
+			t->names_told = true;
+		}
 		if (t->path[0] && (event->mask & OF_FILES))
 			tell(t, strcmp(name, ".") == 0 ? "" : name);
 	}
