@@ -301,6 +301,7 @@ class Demo(nodes.Cluster):
 
     def forget(self, warm_up: bool) -> None:
         for node in nodes.of_role("php"):
+            self.do(node, "stop", f"keep-warm@{self.app}.example")
             self.do(node, "stop", f"warm-up@{self.app}.example")
             self.do(node, "restart", f"share@{self.app}.example", "--force")
             if warm_up:

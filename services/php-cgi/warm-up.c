@@ -1,7 +1,7 @@
 /*
  * Asks this node's workers of a site for some pages, one after the other, as a visitor would:
  *
- *   supervisor worker warm-up ADDRESS PORT HOST ROOT PAGE…
+ *   supervisor worker warm-up [--every=SECONDS] ADDRESS PORT HOST ROOT PAGE…
  *
  * A page is a script below ROOT, or / for its index.php. What they answer is logged, and is no
  * failure: a site that is broken or hangs must not keep the node from the visitors of the others.
@@ -22,6 +22,7 @@
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
+#define EVERY	   "--every="
 #define PATIENCE_S 60 /* for all of them */
 
 enum { ADDRESS = 1, PORT, HOST, ROOT, PAGES };
@@ -61,17 +62,26 @@ static void ask(const struct sockaddr_in *workers, const char *host, const char 
 int warm_up_worker(int argc, char **argv)
 {
 	struct sockaddr_in workers = {.sin_family = AF_INET};
-	int64_t port;
+	int64_t port, every_s = 0;
 
+	if (argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0 &&
+	    number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s)) {
+		argc--;
+		argv++;
+	}
 	if (argc < PAGES || inet_pton(AF_INET, argv[ADDRESS], &workers.sin_addr) != 1 ||
 	    !number_in(argv[PORT], 1, UINT16_MAX, &port)) {
-		log_warnx("usage: warm-up ADDRESS PORT HOST ROOT PAGE…");
+		log_warnx("usage: warm-up [" EVERY "SECONDS] ADDRESS PORT HOST ROOT PAGE…");
 		return 2;
 	}
 	workers.sin_port = htons((uint16_t)port);
 	signal(SIGALRM, give_up);
-	alarm(PATIENCE_S);
-	for (int i = PAGES; i < argc; i++)
-		ask(&workers, argv[HOST], argv[ROOT], argv[i]);
+	do {
+		sleep((unsigned)every_s);
+		alarm(PATIENCE_S);
+		for (int i = PAGES; i < argc; i++)
+			ask(&workers, argv[HOST], argv[ROOT], argv[i]);
+		alarm(0);
+	} while (every_s > 0);
 	return 0;
 }

@@ -2,6 +2,7 @@
 
 import json
 
+from front import Front, sites
 from supervised import wait_for
 from test_web_server import pytestmark, site  # noqa: F401
 
@@ -46,3 +47,13 @@ def test_the_node_waits_for_a_page_but_not_for_ever(site):  # noqa: F811
     finally:
         site.path(SHARE, "public/shop/first.php").unlink()
     wait_for("it says so", lambda: "takes too long" in site.supervised.ctl("log", SERVICE).stdout)
+
+
+def test_a_node_without_clients_compiles_code_that_came_after_its_boot():
+    node = Front(sites(b="warm-up = /late.php"))
+    node.change("php-cgi/keep-warm@", "--every=100", "--every=1")
+    with node:
+        node.supervised.wait_state("warm-up@b.example", "ready")
+        node.file("b.example", "late.php", "<?php file_put_contents('asked.txt', '1' . PHP_EOL, FILE_APPEND);")
+        notes = node.path("b.example", "asked.txt")
+        wait_for("two rounds", lambda: notes.exists() and len(notes.read_text().split()) >= 2)
