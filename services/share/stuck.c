@@ -14,7 +14,7 @@
 
 #define NFS	   100003
 #define ANSWER_S   2
-#define STATS_MOST ((size_t)1 << 20)
+#define STATS_MOST ((size_t)4 << 20) /* a mount has about 3 KiB */
 
 bool stuck_read(const char *mountstats, const char *directory, uint64_t *sent)
 {

@@ -167,8 +167,10 @@ void client_ask(const char *run_dir, struct control_request *request, uint32_t w
 	while (fd >= 0 && record.type != CONTROL_END) {
 		struct pollfd answer = {.fd = fd, .events = POLLIN};
 		const uint64_t now_ms = loop_now_ms();
-		if (now_ms >= end_ms || poll(&answer, 1, (int)(end_ms - now_ms)) <= 0 ||
-		    client_receive(fd, &record) < 0)
+		const int ready = now_ms < end_ms ? poll(&answer, 1, (int)(end_ms - now_ms)) : 0;
+		if (ready < 0 && errno == EINTR)
+			continue;
+		if (ready <= 0 || client_receive(fd, &record) < 0)
 			break;
 		each(owner, &record);
 	}

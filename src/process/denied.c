@@ -22,6 +22,7 @@
 #include "src/base/small_file.h"
 #include "src/kernel/bpf.h"
 #include "src/process/seccomp_names.h"
+#include "src/config/config.h"
 
 #define RING_BYTES	4096	   /* one page, for some forty events */
 #define PAUSE_NS	100000000  /* between two of a cgroup that are told */
@@ -357,8 +358,8 @@ static int attach(struct denied *denied)
 	size_t page = (size_t)sysconf(_SC_PAGESIZE);
 	size_t ring = RING_BYTES < page ? page : RING_BYTES;
 
-	denied->counts_fd = make_map(BPF_MAP_TYPE_HASH, sizeof(uint64_t), sizeof(struct count),
-				     DENIED_WATCHED_MAX);
+	denied->counts_fd =
+		make_map(BPF_MAP_TYPE_HASH, sizeof(uint64_t), sizeof(struct count), SERVICES_MAX);
 	denied->ring_fd = make_map(BPF_MAP_TYPE_RINGBUF, 0, 0, (uint32_t)ring);
 	if (denied->counts_fd < 0 || denied->ring_fd < 0)
 		return -1;

@@ -23,8 +23,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define DENIED_WATCHED_MAX 512
-
 /* As the BPF program writes it. `registers`: x86_64: r10 r9 r8 ax cx dx si di; aarch64: x0 to x5,
  * for x6 what x0 was before the answer, x7. */
 struct denied_event {

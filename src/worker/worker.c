@@ -52,8 +52,11 @@ static int send_notice(const char *message)
 	if (fd < 0)
 		return -1;
 	socklen_t to_length = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length);
-	const ssize_t sent = sendto(fd, message, strlen(message), MSG_NOSIGNAL,
-				    (struct sockaddr *)&to, to_length);
+	ssize_t sent = 0;
+	do
+		sent = sendto(fd, message, strlen(message), MSG_NOSIGNAL, (struct sockaddr *)&to,
+			      to_length);
+	while (sent < 0 && errno == EINTR);
 	const int saved = errno;
 	close(fd);
 	errno = saved;
