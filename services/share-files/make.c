@@ -7,12 +7,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <sys/file.h>
+#include <time.h>
 
 #include "services/share-files/seed.h"
 #include "services/share-files/share-files.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/site/served.h"
+
+#define FEW_SITES 32
+#define TURN_S	  10 /* by the wall clock: if the clocks differ, the work is only slower */
+
+void make_wait_turn(const struct worker_context *context, size_t left)
+{
+	const time_t now = time(NULL);
+
+	if (left > FEW_SITES && context->peer &&
+	    now / TURN_S % 2 != (context->self->id > context->peer->id))
+		sleep((unsigned)(TURN_S - now % TURN_S));
+}
 
 /*
  * Where PHP keeps the site's sessions (php-cgi@). The directory gets its owner out of the site's
@@ -66,6 +79,8 @@ static int make_missing(const struct worker_context *context, int root_fd, gid_t
 			const char *address)
 {
 	static ino_t exists[CLUSTER_SHARES_MAX];
+	static const struct cluster_share *missing[CLUSTER_SHARES_MAX];
+	size_t count = 0;
 	int result = 0;
 
 	sites_listed(context->cluster, root_fd, ".", "", exists);
@@ -73,9 +88,14 @@ static int make_missing(const struct worker_context *context, int root_fd, gid_t
 		const struct cluster_share *share = &context->cluster->share[i];
 		const bool ours = address ? strcmp(share->address->name, address) == 0
 					  : share->address->prefer == context->self;
-		if (!ours || exists[i] || make_share(root_fd, share, group) == 0)
+		if (ours && !exists[i])
+			missing[count++] = share;
+	}
+	for (size_t i = 0; i < count; i++) {
+		make_wait_turn(context, count - i);
+		if (make_share(root_fd, missing[i], group) == 0)
 			continue;
-		log_warn("make share %s", share->name);
+		log_warn("make share %s", missing[i]->name);
 		result = 1;
 	}
 	return result;

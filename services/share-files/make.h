@@ -27,4 +27,10 @@ int make_serve(int client, const char *directory, gid_t group);
 /* Has the missing ones of that address made, soon. Failures are said. */
 void make_ask(const char *address);
 
+/*
+ * With many sites `left` to create or fill, waits for this data node's turn. Two nodes that change
+ * the same directory pass its lock back and forth, and each pass writes a journal back.
+ */
+void make_wait_turn(const struct worker_context *context, size_t left);
+
 #endif

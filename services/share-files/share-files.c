@@ -103,13 +103,16 @@ int share_files_seed(const char *directory, gid_t group)
 		files[i] = due[i] ? files_of(files_site(&share[i])->seed) : 0;
 	}
 	for (;;) {
-		size_t next = count;
-		for (size_t i = 0; i < count; i++)
+		size_t next = count, left = 0;
+		for (size_t i = 0; i < count; i++) {
+			left += due[i];
 			if (due[i] && (next == count || files[i] < files[next]))
 				next = i;
+		}
 		if (next == count)
 			break;
 		due[next] = false;
+		make_wait_turn(&context, left);
 		if (seed_fill(root_fd, &share[next], group) < 0)
 			result = 1;
 	}
