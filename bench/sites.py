@@ -126,7 +126,7 @@ def main() -> None:
                 cluster.port = json.load(file)["port"]
         else:
             cluster.up_with("wordpress", "--sites", str(sizes[-1]))
-            cluster.wait_seeds()
+            cluster.wait_seeds(sizes[-1])
         for count in reversed(sizes):
             if columns:  # so that the next boot has nothing to resynchronise
                 cluster.demo("kill", "data1", code=None)

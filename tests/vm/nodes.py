@@ -175,10 +175,11 @@ class Cluster:
         self.database = "--database" in options
         return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *options, "up", timeout=UP_S)
 
-    def wait_seeds(self):
-        """Until the last site has its files."""
-        for node in of_role("data"):
-            wait_for(f"{node}'s seeds", lambda node=node: self.service(node, "share-files")["why"] == "nothing to do" or time.sleep(3), UP_S)
+    def wait_seeds(self, count):
+        """Until the last of so many sites have their files."""
+        for last in (count - 2, count - 1):
+            wait_for(f"the seed of s{last}", lambda last=last: f"s{last}.example: 1 files" in self.do(of_role("data")[last % 2], "log", "share-files")
+                     or time.sleep(3), UP_S)
 
     def cluster_file(self):
         """As the demo has written it."""

@@ -29,7 +29,7 @@ PATIENCE_S = 600
 def many():
     with own_machines("many-sites") as cluster:
         cluster.up_with("wordpress", "--sites", str(SITES))
-        cluster.wait_seeds()
+        cluster.wait_seeds(SITES)
         yield cluster
 
 
