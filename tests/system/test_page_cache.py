@@ -189,6 +189,17 @@ def test_a_new_guard_counts_for_cached_pages(node):
     wait_for("its PHP, which a hit does not need", lambda: node.ask(page()).status == 200)
 
 
+def test_an_nginx_that_has_not_reloaded_yet_gets_the_new_rules_and_stores_nothing():
+    front = Front(sites(b="page-cache = 1h\nclosed = /page.php"))
+    front.change("nginx/nginx", "reload-signal = HUP", "reload-signal = CONT")
+    with front:
+        front.file("b.example", "page.php", PAGE)
+        assert front.ask(page()).status == 403
+        front.reload(sites(b="page-cache = 1h"))
+        response = front.ask(page())
+        assert (response.status, response.getheader("X-Page-Cache")) == (200, "pass: x-page-cache")
+
+
 @pytest.mark.parametrize("host", ["b.example", "d.example"])
 def test_long_pages_are_compressed_and_streams_flow(node, host):
     assert node.ask(page(pad=5 << 20), host=host, Accept_Encoding="gzip").body.endswith(b" " * (5 << 20))
