@@ -32,20 +32,16 @@ void accounts_print_scope(FILE *to, const char *name)
 
 int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all)
 {
-	struct name_set users = {0}, databases = {0};
-	int answered = name_set_ask(&users, client, NAME_USERS, stop);
+	struct server_names names;
+	const int answered = server_names_ask(&names, client, stop);
 
-	if (answered > 0)
-		answered = name_set_ask(&databases, client, NAME_DATABASES, stop);
 	*all = answered > 0;
 	for (size_t i = 0; answered > 0 && i < accounts->count; i++) {
-		name_choose(accounts->site[i], accounts->portable, &users, &databases,
-			    accounts->name[i]);
-		accounts->is_new[i] = !name_set_has(&databases, accounts->name[i]);
+		name_choose(accounts->site[i], accounts->portable, &names, accounts->name[i]);
+		accounts->is_new[i] = !name_set_has(&names.databases, accounts->name[i]);
 		*all &= !accounts->is_new[i];
 	}
-	name_set_free(&users);
-	name_set_free(&databases);
+	server_names_free(&names);
 	return answered;
 }
 

@@ -16,9 +16,17 @@ static int open_client(struct client *client, const char *option, const char *wh
 		       const char *user)
 {
 	char place[256];
-	const char *const argument[] = {
-		CLIENT,	   CLIENT_OPTIONS,	  place,	  "--user", user,
-		"--batch", "--skip-column-names", "--unbuffered", NULL};
+	/* A statement can hold passwords, so a failed one is not repeated in the log. */
+	const char *const argument[] = {CLIENT,
+					CLIENT_OPTIONS,
+					place,
+					"--user",
+					user,
+					"--batch",
+					"--skip-column-names",
+					"--unbuffered",
+					"--skip-print-query-on-error",
+					NULL};
 	int in[2] = {-1, -1}, out[2] = {-1, -1};
 
 	snprintf(place, sizeof(place), "--%s=%s", option, where);

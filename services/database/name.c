@@ -21,30 +21,41 @@
 #define SHARES	     "/data"
 #define ENVIRONMENTS "/run/database-names"
 
-void name_choose(const char *site, bool portable, const struct name_set *users,
-		 const struct name_set *databases, char name[DATABASE_NAME_BYTES])
+int server_names_ask(struct server_names *names, struct client *client, int stop)
+{
+	*names = (struct server_names){0};
+	const int answered = name_set_ask(&names->users, client, NAME_USERS, stop);
+	return answered > 0 ? name_set_ask(&names->databases, client, "SHOW DATABASES", stop)
+			    : answered;
+}
+
+void server_names_free(struct server_names *names)
+{
+	name_set_free(&names->users);
+	name_set_free(&names->databases);
+}
+
+void name_choose(const char *site, bool portable, const struct server_names *names,
+		 char name[DATABASE_NAME_BYTES])
 {
 	database_portable_name(site, name);
 	/* Both exist after an earlier release has run the server for a site with a portable name. */
-	if (!database_may_have_site_name(site) || name_set_has(users, name))
+	if (!database_may_have_site_name(site) || name_set_has(&names->users, name))
 		return;
-	if (!portable || name_set_has(users, site) || name_set_has(databases, site))
+	if (!portable || name_set_has(&names->users, site) || name_set_has(&names->databases, site))
 		snprintf(name, DATABASE_NAME_BYTES, "%s", site);
 }
 
 int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES])
 {
-	struct name_set users = {0}, databases = {0};
+	struct server_names names;
 	struct client client;
 
 	if (client_open(&client, socket) < 0)
 		return -1;
-	int answered = name_set_ask(&users, &client, NAME_USERS, -1);
-	if (answered > 0)
-		answered = name_set_ask(&databases, &client, NAME_DATABASES, -1);
-	name_choose(site, true, &users, &databases, name);
-	name_set_free(&users);
-	name_set_free(&databases);
+	const int answered = server_names_ask(&names, &client, -1);
+	name_choose(site, true, &names, name);
+	server_names_free(&names);
 	client_close(&client);
 	if (answered <= 0)
 		log_warnx("%s: the server did not tell the name of its database", site);

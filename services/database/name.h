@@ -16,13 +16,20 @@
 #include "services/database/credentials.h"
 #include "services/database/name_set.h"
 
-/* Queries for name_set_ask(). */
-#define NAME_USERS     "SELECT User FROM mysql.global_priv WHERE Host = '%' AND User <> ''"
-#define NAME_DATABASES "SHOW DATABASES"
+/* A query for name_set_ask(). */
+#define NAME_USERS "SELECT User FROM mysql.global_priv WHERE Host = '%' AND User <> ''"
+
+struct server_names {
+	struct name_set users, databases;
+};
+
+/* Returns as client_answer(). Free them in any case. */
+int server_names_ask(struct server_names *names, struct client *client, int stop);
+void server_names_free(struct server_names *names);
 
 /* A site without an account gets the portable name if `portable`. */
-void name_choose(const char *site, bool portable, const struct name_set *users,
-		 const struct name_set *databases, char name[DATABASE_NAME_BYTES]);
+void name_choose(const char *site, bool portable, const struct server_names *names,
+		 char name[DATABASE_NAME_BYTES]);
 /* Asks the server. -1 with a message printed. */
 int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES]);
 

@@ -80,7 +80,7 @@ static void read_account(struct server_view *view, const char *line, bool found[
 
 static int find_names(struct client *client, int stop, struct server_view *view)
 {
-	struct name_set users = {0};
+	struct server_names names = {0};
 	bool unnamed = false;
 
 	for (size_t i = 0; i < view->site_count; i++)
@@ -88,15 +88,14 @@ static int find_names(struct client *client, int stop, struct server_view *view)
 	if (!unnamed)
 		return 1;
 	fputs("DELIMITER ;\n", client->to);
-	const int answered = name_set_ask(&users, client, NAME_USERS, stop);
+	const int answered = name_set_ask(&names.users, client, NAME_USERS, stop);
 	fputs("DELIMITER //\n", client->to);
 	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		if (!*site->name && site->share)
-			name_choose(site->share->name, true, &users, &(struct name_set){0},
-				    site->name);
+			name_choose(site->share->name, true, &names, site->name);
 	}
-	name_set_free(&users);
+	server_names_free(&names);
 	return answered;
 }
 

@@ -234,6 +234,17 @@ def test_a_site_gets_its_password_back(databases):
     wait_for("its password", lambda: databases.ask("b.example", "SELECT 7") == "7")
 
 
+def test_a_failed_statement_puts_no_password_into_the_log(databases):
+    """The client repeated the statement, and `support` collects this log."""
+    databases.as_root("RENAME TABLE mysql.db TO mysql.away")
+    try:
+        databases.worker("failing", "tend", SOCKET, str(databases.shares), *SITES)
+        wait_for("the error", lambda: "not all made" in databases.log("failing"))
+    finally:
+        databases.as_root("RENAME TABLE mysql.away TO mysql.db")
+    assert "mysql.db" in databases.log("failing") and not any(password(site) in databases.log("failing") for site in SITES)
+
+
 def test_whoever_tends_the_next_server_waits_for_the_lease(databases):
     word, gate = socket.socketpair()
     databases.start("spare", BINARY, "worker", "database", "tend", "/nowhere", str(databases.shares), *SITES, gate=[gate])
