@@ -1,8 +1,10 @@
 #include "services/database/tables.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -10,6 +12,7 @@
 #include "services/database/upgrade.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
 
@@ -18,7 +21,7 @@
 #define ZONES_BYTES  (4 << 20)
 #define TAKEOVER_S   5 /* in which the pages that wait for the server need the machine */
 #define RETRY_S	     60
-#define AGAIN_S	     3600 /* a site can still name another engine for each partition */
+#define AGAIN_S	     3600
 #define LINE_BYTES   1280
 #define ROOM_TIMES   6 /* InnoDB's copy is about 3 times larger, and must leave room for others */
 
@@ -147,8 +150,9 @@ static bool convert_all(struct client *client, const char *socket, const char *d
 	return answered;
 }
 
-/* Whether all is done. */
-static bool maintain(const char *socket, const char *directory)
+enum outcome { FAILED, TABLES_LEFT, DONE };
+
+static enum outcome maintain(const char *socket, const char *directory)
 {
 	char left[ALARM_BYTES / 2] = "", alarm[ALARM_BYTES] = "";
 	struct client client;
@@ -170,7 +174,28 @@ static bool maintain(const char *socket, const char *directory)
 			 listed ? "the time zones are not loaded" : "the tables are not checked");
 	worker_alarm(alarm, false);
 	worker_status("%s", "");
-	return has_zones;
+	return !has_zones ? FAILED : *left ? TABLES_LEFT : DONE;
+}
+
+/* Reads no folder of a database that is unchanged. */
+static int find_partitions(void *since, int fd, const char *name, int depth)
+{
+	const bool is_table = depth > 1;
+	struct stat file;
+
+	if ((is_table && fnmatch("*.par", name, 0) != 0) ||
+	    fstatat(fd, name, &file, AT_SYMLINK_NOFOLLOW) < 0 || file.st_ctime < *(time_t *)since)
+		return 0;
+	return S_ISDIR(file.st_mode) ? tree_walk_below(fd, name, depth, since, find_partitions)
+				     : is_table;
+}
+
+bool tables_have_new_partitions(const char *directory, time_t since)
+{
+	const int top = tree_open(AT_FDCWD, directory);
+
+	return top < 0 ||
+	       tree_close(top, tree_walk_below(top, "files", 0, &since, find_partitions)) != 0;
 }
 
 _Noreturn void tables_maintain(const char *socket, const char *directory)
@@ -183,6 +208,12 @@ _Noreturn void tables_maintain(const char *socket, const char *directory)
 	/* The upgrade alters the same tables, and would deadlock with this service. */
 	while (upgrade_state(directory) == UPGRADE_UNFINISHED && !upgrade_has_failed(directory))
 		sleep(TAKEOVER_S);
-	for (;;)
-		sleep(maintain(socket, directory) ? AGAIN_S : RETRY_S);
+	/* The server enforces InnoDB, but a site can still name another engine for each partition. */
+	enum outcome outcome = FAILED;
+	for (time_t since = 0;; sleep(outcome == FAILED ? RETRY_S : AGAIN_S)) {
+		const time_t now = time(NULL);
+		if (outcome != DONE || now < since || tables_have_new_partitions(directory, since))
+			outcome = maintain(socket, directory);
+		since = now - 1; /* a file's time can be a little behind the clock */
+	}
 }
