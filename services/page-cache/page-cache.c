@@ -30,12 +30,14 @@ enum { NGINX = 3, NODES = 4 }; /* the listening sockets */
 #define RETRY_MS    1000
 #define HTTP_PORT   80
 #define ALARM_TRIES 10
+#define ALARM_MS    600000
 
 /* A sender's exit code. Only a node that serves clients can show them old pages. */
 enum { CONFIRMED, NODE_OFF, NODE_SERVES };
 
 /* Purges are numbered. */
 struct peer {
+	char name[NAME_BYTES];
 	uint64_t confirmed, sent, retry_ms;
 	unsigned ignored; /* tries in a row that ended with NODE_SERVES */
 	pid_t sender;
@@ -46,6 +48,7 @@ struct service {
 	struct in_addr server;
 	uint16_t port;
 	int requests;
+	char alarm[200];
 	uint64_t purges, last_purge[32768]; /* by the site's port */
 	struct peer peer[CLUSTER_NODES_MAX];
 };
@@ -88,6 +91,10 @@ static bool tell_peers(struct service *s)
 	for (size_t i = 0; i < s->context.cluster->node_count; i++) {
 		const struct cluster_node *node = &s->context.cluster->node[i];
 		struct peer *peer = &s->peer[i];
+		if (strcmp(peer->name, node->name) != 0) { /* a reload has moved it */
+			*peer = (struct peer){0};
+			memcpy(peer->name, node->name, NAME_BYTES);
+		}
 		if (peer->confirmed == s->purges || node == s->context.self ||
 		    strcmp(node->role, "web") != 0)
 			continue;
@@ -102,31 +109,33 @@ static bool tell_peers(struct service *s)
 	return behind;
 }
 
-static void set_alarm(const struct service *s)
+static void set_alarm(struct service *s)
 {
-	char text[200] = "";
+	char text[sizeof(s->alarm)] = "";
 
+	if (pages_crowded_ms() && loop_now_ms() < pages_crowded_ms() + ALARM_MS)
+		snprintf(text, sizeof(text),
+			 "page-cache: too many pages are slow, so others were not cached or "
+			 "renewed; see `supervisor top`");
 	for (size_t i = 0; i < s->context.cluster->node_count; i++)
 		if (s->peer[i].ignored >= ALARM_TRIES)
 			snprintf(text, sizeof(text),
 				 "page-cache: %s confirms no purge on TCP port %d, and may serve "
 				 "old pages",
 				 s->context.cluster->node[i].name, PURGE_PORT);
-	worker_alarm(text, false);
+	if (strcmp(text, s->alarm) != 0)
+		worker_alarm(text, false);
+	memcpy(s->alarm, text, sizeof(text));
 }
 
-static void note_result(const struct service *s, struct peer *peer, int status)
+static void note_result(struct peer *peer, int status)
 {
-	const bool had_alarm = peer->ignored >= ALARM_TRIES;
-
 	peer->sender = 0;
 	peer->ignored = WEXITSTATUS(status) == NODE_SERVES ? peer->ignored + 1 : 0;
 	if (status == CONFIRMED)
 		peer->confirmed = peer->sent;
 	else
 		peer->retry_ms = loop_now_ms() + RETRY_MS;
-	if (had_alarm != (peer->ignored >= ALARM_TRIES))
-		set_alarm(s);
 }
 
 static void reap(struct service *s)
@@ -137,7 +146,7 @@ static void reap(struct service *s)
 		pages_end_fetch(pid);
 		for (struct peer *peer = s->peer; peer < s->peer + CLUSTER_NODES_MAX; peer++)
 			if (peer->sender == pid)
-				note_result(s, peer, status);
+				note_result(peer, status);
 	}
 }
 
@@ -169,7 +178,9 @@ static void run(struct service *s, int signals, int changes)
 					{changes, POLLIN, 0},
 					{NGINX, POLLIN, 0},
 					{NODES, POLLIN, 0}};
-		poll(wait, 4, tell_peers(s) ? RETRY_MS : -1);
+		const bool behind = tell_peers(s);
+		set_alarm(s);
+		poll(wait, 4, behind || s->alarm[0] ? RETRY_MS : -1);
 		reap(s);
 		order = wait[0].revents ? worker_order(signals) : WORKER_NO_ORDER;
 		if (order == WORKER_RELOAD && worker_reload(&s->context))

@@ -26,7 +26,7 @@ static struct shared {
 		_Atomic uint64_t bytes, measured_ms; /* at least what it has */
 		_Atomic uint32_t generation;
 	} usage[32768]; /* by the site's port, which a reload does not change */
-	_Atomic uint64_t note[NOTES];
+	_Atomic uint64_t note[NOTES], crowded_ms;
 	struct fetch {
 		_Atomic pid_t pid;
 		_Atomic uint16_t port;
@@ -145,6 +145,8 @@ bool pages_begin_fetch(const struct cluster_share *site, uint64_t key)
 		own += is_own;
 		vacant += !fetch->pid;
 	}
+	if (vacant == 0)
+		shared->crowded_ms = loop_now_ms();
 	if (own * SITE_DIVISOR >= vacant)
 		return false;
 	for (struct fetch *fetch = shared->fetch; fetch < end; fetch++)
@@ -154,6 +156,11 @@ bool pages_begin_fetch(const struct cluster_share *site, uint64_t key)
 			return true;
 		}
 	return false;
+}
+
+uint64_t pages_crowded_ms(void)
+{
+	return shared->crowded_ms;
 }
 
 void pages_end_fetch(pid_t pid)

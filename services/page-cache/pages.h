@@ -26,5 +26,7 @@ enum note pages_take_note(uint64_t key);
  */
 bool pages_begin_fetch(const struct cluster_share *site, uint64_t key);
 void pages_end_fetch(pid_t pid);
+/* When a fetch last found every place taken. 0: never. */
+uint64_t pages_crowded_ms(void);
 
 #endif

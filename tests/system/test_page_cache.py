@@ -129,6 +129,14 @@ def test_a_purge_reaches_a_web_node_that_was_away(node):
     wait_for("the alarm's end", lambda: "no purge" not in node.supervised.ctl("why").stdout)
 
 
+def test_the_alarm_about_a_web_node_ends_when_it_is_removed(node):
+    node.ask(page("X-Page-Cache: purge"))
+    wait_for("the alarm", lambda: "web2 confirms no purge" in node.supervised.ctl("why").stdout)
+    node.reload(sites(**SITES))
+    wait_for("the alarm's end", lambda: "no purge" not in node.supervised.ctl("why").stdout)
+    node.reload(sites(**SITES) + WEB2)
+
+
 def test_a_client_with_a_cookie_gets_cached_files_but_no_page_that_looks_like_one(node):
     node.file("b.example", "style.css", "p {}")
     assert cached(node, "/style.css", Cookie="id=1").body == b"p {}"
@@ -152,6 +160,16 @@ def test_slow_sites_do_not_keep_another_out_of_the_cache():
         assert result(own, page()) == "miss"
         for name in slow:
             own.supervised.ctl("kill", f"php-cgi@{name}.example", "KILL")
+
+
+def test_an_alarm_says_when_slow_pages_take_every_fetch():
+    slow = [f"slow{number}" for number in range(20)]
+    with Front(sites(**dict.fromkeys(slow, "page-cache = 1h"))) as own, contextlib.ExitStack() as stack:
+        own.supervised.ctl("stop", "lighttpd")
+        stack.enter_context(socket.create_server(("127.0.0.1", 81), backlog=1000))  # it never responds
+        for name in slow:
+            own.flood(stack, f"{name}.example", [page() for _ in range(28)])
+        wait_for("the alarm", lambda: "page-cache: too many pages are slow" in own.supervised.ctl("why").stdout)
 
 
 def test_a_site_fills_only_its_own_share(node):
