@@ -20,7 +20,15 @@ size_t feature_offset(const struct feature *feature, enum key_scope scope)
 
 void *feature_settings(const struct feature *feature, enum key_scope scope, const void *settings)
 {
-	return (char *)(uintptr_t)settings + feature_offset(feature, scope);
+	/* Loops over all sites ask for the same one each time. */
+	static const struct feature_keys *last;
+	static size_t offset;
+
+	if (last != &feature->keys[scope]) {
+		last = &feature->keys[scope];
+		offset = feature_offset(feature, scope);
+	}
+	return (char *)(uintptr_t)settings + offset;
 }
 
 void feature_set_defaults(enum key_scope scope, void *settings)

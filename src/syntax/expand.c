@@ -103,12 +103,18 @@ static bool scan(const struct expander *e, const char *text, size_t size, size_t
 	return true;
 }
 
-/* Finds the list over which text is to be repeated; list->list is false if there is none. Checks
- * all variables. */
-static bool find_list(const struct expander *e, const char *text, size_t size, struct value *list)
+/* The values of the variables in a text. */
+struct values {
+	struct value list;   /* the text is repeated over it; list.list is false if there is none */
+	struct words single; /* the others, in their order */
+};
+
+static bool read_values(const struct expander *e, const char *text, size_t size,
+			struct values *values)
 {
+	struct value *list = &values->list;
 	char name[VARIABLE_BYTES];
-	*list = (struct value){0};
+	*values = (struct values){0};
 	for (size_t at = 0; at < size;) {
 		size_t length = 1;
 		if (text[at] == '%') {
@@ -125,16 +131,21 @@ static bool find_list(const struct expander *e, const char *text, size_t size, s
 					list->name, name);
 			if (value.list)
 				*list = value;
+			else if (*name &&
+				 !words_add(e->arena, &values->single, value.words.word[0]))
+				return place_wrong(e->place, "out of memory");
 		}
 		at += length;
 	}
 	return true;
 }
 
-/* Text with its variables replaced, `list` by `element`; find_list has seen all of them good. */
+/* Text with its variables replaced, the list by its word number `index`. */
 static void replace(const struct expander *e, const char *text, size_t size,
-		    const struct value *list, const char *element, struct text *out)
+		    const struct values *values, size_t index, struct text *out)
 {
+	const struct value *list = &values->list;
+	size_t next = 0;
 	char name[VARIABLE_BYTES];
 	for (size_t at = 0; at < size && !out->failed;) {
 		const char *percent = memchr(text + at, '%', size - at);
@@ -146,13 +157,12 @@ static void replace(const struct expander *e, const char *text, size_t size,
 
 		size_t length = 0;
 		const char *literal = "";
-		struct value value = {0};
 		if (!scan(e, text + at, size - at, &length, name, &literal))
 			return;
 		if (list->list && strcmp(name, list->name) == 0)
-			literal = element;
-		else if (*name && look_up(e, name, &value))
-			literal = value.words.word[0];
+			literal = list->words.word[index];
+		else if (*name)
+			literal = values->single.word[next++];
 		text_add(out, literal, strlen(literal));
 		at += length;
 	}
@@ -161,28 +171,28 @@ static void replace(const struct expander *e, const char *text, size_t size,
 /* Adds text, expanded, to `out`: once, or once per element of its list. */
 static bool expand_into(const struct expander *e, const char *text, size_t size, struct text *out)
 {
-	struct value list;
-	if (!find_list(e, text, size, &list))
+	struct values values;
+	if (!read_values(e, text, size, &values))
 		return false;
-	size_t count = list.list ? list.words.count : 1;
+	size_t count = values.list.list ? values.list.words.count : 1;
 	for (size_t i = 0; i < count; i++)
-		replace(e, text, size, &list, list.list ? list.words.word[i] : "", out);
+		replace(e, text, size, &values, i, out);
 	return true;
 }
 
 static bool expand_word(const struct expander *e, struct arena *arena, const char *word,
 			struct words *out)
 {
-	struct value list;
+	struct values values;
 	size_t size = strlen(word);
-	if (!find_list(e, word, size, &list))
+	if (!read_values(e, word, size, &values))
 		return false;
 
-	size_t count = list.list ? list.words.count : 1;
+	size_t count = values.list.list ? values.list.words.count : 1;
 	for (size_t i = 0; i < count; i++) {
 		struct text text = {.arena = e->arena, .most = LINE_BYTES_MAX};
 		text_add(&text, "", 0);
-		replace(e, word, size, &list, list.list ? list.words.word[i] : "", &text);
+		replace(e, word, size, &values, i, &text);
 		if (text.failed)
 			return place_wrong(e->place, "found a word that grows beyond %u bytes",
 					   LINE_BYTES_MAX);
@@ -211,17 +221,17 @@ const char *expand_one(struct arena *arena, struct arena *scratch, const struct 
 		       const struct expand_scope *scope, const char *text)
 {
 	const struct expander e = {scratch, place, scope};
-	struct value list;
+	struct values values;
 	size_t size = strlen(text);
-	if (!find_list(&e, text, size, &list))
+	if (!read_values(&e, text, size, &values))
 		return NULL;
-	if (list.list) {
+	if (values.list.list) {
 		place_wrong(place, "found a list, expected a single value or %%{LIST:TEXT}");
 		return NULL;
 	}
 	struct text out = {.arena = scratch, .most = LINE_BYTES_MAX};
 	text_add(&out, "", 0);
-	replace(&e, text, size, &list, "", &out);
+	replace(&e, text, size, &values, 0, &out);
 	if (out.failed) {
 		place_wrong(place, "found a text that grows beyond %u bytes", LINE_BYTES_MAX);
 		return NULL;
