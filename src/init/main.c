@@ -33,9 +33,6 @@
 
 #define GIVE_UP_SECONDS 10
 
-static struct supervisor
-	supervisor; /* large, and there from the start: nothing to allocate later */
-
 /*
  * Why the process ended, outside a machine of its own: see supervisor(8). 133 is what
  * systemd-nspawn@.service takes for a reboot.
@@ -366,7 +363,10 @@ static int refuse_options(const struct supervisor *sv, const struct options *opt
 
 int supervise_main(int argc, char **argv, const struct config_source *base)
 {
-	struct supervisor *sv = &supervisor;
+	/* As static data, its 30 MB would count for the limit-memlock of every worker. */
+	static struct supervisor *sv;
+	if (!(sv = calloc(1, sizeof(*sv))))
+		fatal("allocate the tables of services");
 	struct options options;
 
 	hold_standard_descriptors();

@@ -44,6 +44,14 @@ def test_product_is_static_and_position_independent():
 
 
 @only_product
+def test_gossip_can_lock_the_program_in_memory():
+    """Static tables for 2,000 sites outgrew its limit. A quarter is left for the heap."""
+    limit = re.search(r"limit-memlock = (\d+)M", (TOP / "services/node/gossip.service").read_text())
+    mapped = sum(int(line.split()[5], 16) for line in readelf("-l").splitlines() if " LOAD " in line)
+    assert 0 < mapped < 0.75 * (int(limit[1]) << 20)
+
+
+@only_product
 def test_nothing_that_is_written_is_executed_and_relocations_are_closed_before_the_start():
     segments = readelf("-l")
     relro = re.search(r"GNU_RELRO +\S+ (\S+) \S+ \S+ (\S+)", segments)
