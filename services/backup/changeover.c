@@ -217,13 +217,18 @@ static int recover(const void *site)
 
 bool changeover_recover_all(const struct cluster *cluster)
 {
-	bool good = true;
+	struct dirent **entry = NULL;
+	const int count = scandir(RESTORE_FOLDER, &entry, NULL, NULL);
+	bool good = count >= 0 || errno == ENOENT;
 
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		const char *site = cluster->share[i].name;
-		if (task_exists(task_text(RESTORE_FOLDER "/%s", site)))
-			good &= subprocess_wait(subprocess_call(recover, site)) == 0;
+	if (!good)
+		log_warn("read " RESTORE_FOLDER);
+	for (int i = 0; i < count; i++) {
+		if (cluster_find_share(cluster, entry[i]->d_name))
+			good &= subprocess_wait(subprocess_call(recover, entry[i]->d_name)) == 0;
+		free(entry[i]);
 	}
+	free(entry);
 	return good;
 }
 

@@ -16,7 +16,7 @@ static void list_snapshots(const struct cluster *cluster, const struct request *
 			   bool *first)
 {
 	struct snapshot *all = NULL;
-	const size_t count = restic_snapshots(cluster, &all);
+	const size_t count = restic_snapshots(cluster, request->site, &all);
 	char time[MOMENT_BYTES];
 
 	if (request->json)
@@ -25,8 +25,6 @@ static void list_snapshots(const struct cluster *cluster, const struct request *
 		printf("%-20s  %-8s  %9s  %s\n", "TIME", "ID", "MIB", "DATABASE");
 	for (size_t i = 0; i < count; i++) {
 		const struct snapshot *one = &all[i];
-		if (strcmp(one->site, request->site) != 0)
-			continue;
 		if (!request->json) {
 			printf("%s  %.8s  %9.1f  %s\n", moment_text(one->time, time), one->id,
 			       (double)one->bytes / (1 << 20), one->database ? "yes" : "no");

@@ -104,10 +104,15 @@ static time_t grown(time_t seconds, time_t failures)
 	return seconds << 2 * MIN(MAX(failures, 0), 5);
 }
 
+time_t record_night(time_t now, uint32_t hour)
+{
+	return now - (now - hour * HOUR_S) % DAY_S;
+}
+
 /* A time in the future is from a wrong clock, and must not stop the backups until then. */
 bool record_is_due(const struct record *record, time_t now, uint32_t hour)
 {
-	const time_t night = now - (now - hour * HOUR_S) % DAY_S;
+	const time_t night = record_night(now, hour);
 
 	if (record_is_wanted(record))
 		return true;

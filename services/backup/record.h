@@ -31,6 +31,8 @@ void record_remove(const struct cluster *cluster, const char *job);
 
 /* The rest is pure. */
 bool record_is_wanted(const struct record *record);
+/* When the latest night of backups began. */
+time_t record_night(time_t now, uint32_t hour);
 bool record_is_due(const struct record *record, time_t now, uint32_t hour);
 /* How long the next try may take. The shortest goes first, so a huge site delays no small one. */
 time_t record_limit_s(const struct record *record);

@@ -171,7 +171,7 @@ static bool parse_snapshot(char *id, struct snapshot *snapshot)
 	return true;
 }
 
-size_t restic_snapshots(const struct cluster *cluster, struct snapshot **all)
+size_t restic_snapshots(const struct cluster *cluster, const char *site, struct snapshot **all)
 {
 	static struct arena arena;
 	FILE *json = tmpfile();
@@ -181,8 +181,10 @@ size_t restic_snapshots(const struct cluster *cluster, struct snapshot **all)
 
 	if (!json)
 		fatal("make a temporary file");
-	restic_run(cluster,
-		   &(struct restic){{"snapshots", "--json", "--no-lock"}, .output = fileno(json)});
+	/* jq holds the whole list in memory, which is too much for a thousand sites. */
+	const char *tag = *site ? task_text("--tag=" SITE_TAG "%s", site) : "--tag=cluster";
+	restic_run(cluster, &(struct restic){{"snapshots", "--json", "--no-lock", tag},
+					     .output = fileno(json)});
 	lseek(fileno(json), 0, SEEK_SET);
 	FILE *lines = fdopen(
 		subprocess_open(
@@ -195,7 +197,8 @@ size_t restic_snapshots(const struct cluster *cluster, struct snapshot **all)
 		"r");
 	for (*all = NULL; lines && fgets(line, sizeof(line), lines);) {
 		*all = text_allocated(arena_grow(&arena, *all, count, sizeof(**all)));
-		count += parse_snapshot(line, *all + count);
+		count +=
+			parse_snapshot(line, *all + count) && strcmp((*all)[count].site, site) == 0;
 	}
 	if (!lines || fclose(lines) != 0 || fclose(json) != 0 || subprocess_wait(jq) != 0)
 		fatalx("cannot read restic's list of snapshots");
@@ -205,12 +208,11 @@ size_t restic_snapshots(const struct cluster *cluster, struct snapshot **all)
 struct snapshot restic_find(const struct cluster *cluster, const char *site, time_t as_of)
 {
 	struct snapshot *all = NULL, found = {0};
-	const size_t count = restic_snapshots(cluster, &all);
+	const size_t count = restic_snapshots(cluster, site, &all);
 	char time[MOMENT_BYTES];
 
 	for (size_t i = 0; i < count; i++)
-		if (strcmp(all[i].site, site) == 0 && all[i].time <= as_of &&
-		    all[i].time >= found.time)
+		if (all[i].time <= as_of && all[i].time >= found.time)
 			found = all[i];
 	if (!found.id)
 		fatalx("found no such backup of %s; `supervisor backup list %s` shows them",

@@ -41,8 +41,8 @@ struct snapshot {
 	bool database;
 };
 
-/* The oldest first. Returns how many. */
-size_t restic_snapshots(const struct cluster *cluster, struct snapshot **all);
+/* Those of one site ("": of the cluster), the oldest first. Returns how many. */
+size_t restic_snapshots(const struct cluster *cluster, const char *site, struct snapshot **all);
 /* The last one that is not later than `as_of`. */
 struct snapshot restic_find(const struct cluster *cluster, const char *site, time_t as_of);
 

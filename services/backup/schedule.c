@@ -105,7 +105,8 @@ void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alar
 	time_t best = 0;
 	size_t shown = 0;
 	int lock = -1;
-	bool is_new = true;
+	const uint32_t hour = backup_settings(cluster)->hour;
+	bool is_new = true, finished = !s->pid;
 
 	for (size_t i = 0; now >= CLOCK_SET_S && (job = schedule_job(cluster, i)); i++) {
 		struct record record;
@@ -117,6 +118,7 @@ void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alar
 			s->unrecorded |= !record_write(cluster, job, &record);
 		}
 		is_new &= !record.good;
+		finished &= !record.failures && !record_is_due(&record, now, hour);
 		print_alarm(alarm, job, &record, &shown);
 		if (*job != '_') {
 			metrics_put_site("backup_timestamp_seconds", job, (uint64_t)record.good);
@@ -125,8 +127,7 @@ void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alar
 		const time_t place = record_is_wanted(&record) && record.failures < 2
 					     ? 0
 					     : limit_of(job, &record);
-		if (s->pid || (lock >= 0 && place >= best) ||
-		    !record_is_due(&record, now, backup_settings(cluster)->hour))
+		if (s->pid || (lock >= 0 && place >= best) || !record_is_due(&record, now, hour))
 			continue;
 		const int own = task_lock(job, false);
 		if (own < 0 || (!schedule_is_possible(cluster, job) && close(own) == 0))
@@ -139,6 +140,7 @@ void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alar
 		snprintf(s->job, sizeof(s->job), "%s", job);
 	}
 	metrics_publish();
+	s->finished_night = finished ? record_night(now, hour) : 0;
 	if (s->unrecorded || (now < CLOCK_SET_S && schedule_job(cluster, 0)))
 		fputs(s->unrecorded ? "; the results cannot be written to the disk"
 				    : "; the clock is not set",
@@ -147,6 +149,12 @@ void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alar
 		start(s, cluster, is_new);
 		close(lock);
 	}
+}
+
+bool schedule_is_finished(const struct schedule *s, const struct cluster *cluster)
+{
+	return s->finished_night &&
+	       s->finished_night == record_night(time(NULL), backup_settings(cluster)->hour);
 }
 
 void schedule_stop(struct schedule *s)

@@ -13,11 +13,14 @@ struct schedule {
 	struct record record;
 	uint64_t started_ms, end_ms;
 	int messages;
-	bool unrecorded; /* the disk has refused a record */
+	bool unrecorded;       /* the disk has refused a record */
+	time_t finished_night; /* all its jobs had succeeded at the last look; 0: look again */
 };
 
 /* Starts the next job if none runs. Publishes the metrics, and prints "; PHRASE" for each alarm. */
 void schedule_look(struct schedule *schedule, const struct cluster *cluster, FILE *alarm);
+/* Whether a look, which reads the record of every site, would find nothing to do. */
+bool schedule_is_finished(const struct schedule *schedule, const struct cluster *cluster);
 /* Returns whether a job has ended, and the next may start at once. */
 bool schedule_collect(struct schedule *schedule, const struct cluster *cluster);
 /* Kills the job. It stays due. */

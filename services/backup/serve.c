@@ -44,6 +44,12 @@ struct server {
 	uint64_t held_ms, look_ms, recover_ms;
 };
 
+static void look_after(struct server *s, uint64_t ms)
+{
+	s->look_ms = loop_now_ms() + ms;
+	s->schedule.finished_night = 0;
+}
+
 static _Noreturn void run_command(struct server *s, int client)
 {
 	static void (*const task[])(struct worker_context *, const struct request *) = {
@@ -105,7 +111,7 @@ static void collect_commands(struct server *s, bool kill_all)
 		/* Its other processes may hold the site's lock for another moment. */
 		if (status != 0)
 			s->recover_ms = MIN(s->recover_ms, loop_now_ms() + BUSY_LOOK_MS);
-		s->look_ms = 0;
+		look_after(s, 0);
 	}
 }
 
@@ -133,7 +139,7 @@ static void stand_by(struct server *s)
 		log_info("%s: left to the other node", schedule_title(s->schedule.job));
 	schedule_stop(&s->schedule);
 	s->recovery = 0;
-	s->look_ms = 0;
+	look_after(s, 0);
 	s->recover_ms = 0;
 	metrics_begin();
 	metrics_publish();
@@ -150,6 +156,8 @@ static void work(struct server *s)
 	if (s->recovery && waitpid(s->recovery, &status, WNOHANG) != 0) {
 		s->recovery = 0;
 		s->look_ms = 0;
+		if (s->stuck != (status != 0))
+			look_after(s, 0);
 		s->stuck = status != 0;
 		if (s->stuck)
 			s->recover_ms = loop_now_ms() + SETTLE_MS;
@@ -159,6 +167,8 @@ static void work(struct server *s)
 		if ((s->recovery = task_fork()) == 0)
 			exit(!changeover_recover_all(s->context.cluster));
 	}
+	if (!s->commands && schedule_is_finished(&s->schedule, s->context.cluster))
+		return;
 	if (!schedule_collect(&s->schedule, s->context.cluster) && loop_now_ms() < s->look_ms)
 		return;
 	schedule_look(&s->schedule, s->context.cluster, buffer_begin(&phrases));
@@ -184,7 +194,7 @@ static void reload(struct server *s)
 	const char *new = backup_settings(s->context.cluster)->repository;
 	if (!old || !new || strcmp(old, new) != 0)
 		schedule_stop(&s->schedule);
-	s->look_ms = loop_now_ms() + SETTLE_MS; /* for a new site's directory and database */
+	look_after(s, SETTLE_MS); /* for a new site's directory and database */
 }
 
 int backup_worker(int argc, char **argv)
@@ -218,7 +228,7 @@ int backup_worker(int argc, char **argv)
 			work(&s);
 		if (wait[1].revents) {
 			accept_command(&s);
-			s.look_ms = 0;
+			look_after(&s, 0);
 		}
 	}
 }

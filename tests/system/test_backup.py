@@ -100,6 +100,21 @@ def test_the_first_backup_creates_the_repository_and_needs_no_command(h):
     assert "served the address db" in h.do(standby, "backup", "now", code=1).stderr
 
 
+def test_no_record_is_read_between_the_nights(h):
+    """Each minute the service read a file for each site."""
+    record, = h.data.glob(f".backup/*/{B}")
+
+    def stays_unread():
+        os.utime(record, (0, time.time()))
+        time.sleep(65)
+        return record.stat().st_atime == 0
+
+    time.sleep(5)  # a command's end is a reason to look
+    assert stays_unread() or stays_unread()
+    if record.read_text() and record.stat().st_atime == 0:
+        pytest.skip("this filesystem notes no access times")
+
+
 def test_a_restore_gives_exactly_the_old_state_and_can_be_undone(h):
     access = h.ask(h.active(), "database", "access", A)
     h.put(B, {"index.php": "<?php echo 'neighbour';", "d/secret": "of the neighbour"})
@@ -311,6 +326,20 @@ def test_sftp_needs_the_servers_key_and_failing_backups_raise_an_alarm(h):
         h.vandalise()
         h.run("restore", A, "--yes")
         assert h.state() == h.good
+
+
+def test_one_of_a_thousand_sites_is_saved_and_restored_without_waiting_for_the_others(h):
+    before, last = h.run("config"), "s3999.example"
+    h.change(r"\Z", "".join(f"[site s{n}.example]\naddress = nfs\nuser = {n}\nport = {n}\nidle-stop = 1m\n" for n in range(3000, 4000)))
+    wait_for("its directory", lambda: (h.data / last).exists() and (h.data / last).stat().st_uid == 3999, 300)
+    h.put(last, {"page.txt": "good"})
+    assert f"{last}: saved" in h.run("backup", "now", last)
+    assert len(h.jobs()) == 1004 and not h.jobs()["s3998.example"]["last_good"]
+    h.put(last, {"page.txt": "hacked"})
+    h.run("restore", last, "--yes")
+    assert (h.data / last / "page.txt").read_text() == "good"
+    wait_for("the others' turn", lambda: h.jobs()["s3002.example"]["last_good"], 300)
+    h.do("data1", "apply", "-", "--yes", input=before)
 
 
 def test_a_wrong_address_is_reported_without_the_long_retries_of_restic(h):
