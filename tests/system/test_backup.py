@@ -329,6 +329,7 @@ def test_sftp_needs_the_servers_key_and_failing_backups_raise_an_alarm(h):
 
 
 def test_one_of_a_thousand_sites_is_saved_and_restored_without_waiting_for_the_others(h):
+    h.change("backup = .*", f"backup = rest:http://{OUTSIDE}:8000/hosting")
     before, last = h.run("config"), "s3999.example"
     h.change(r"\Z", "".join(f"[site s{n}.example]\naddress = nfs\nuser = {n}\nport = {n}\nidle-stop = 1m\n" for n in range(3000, 4000)))
     wait_for("its directory", lambda: (h.data / last).exists() and (h.data / last).stat().st_uid == 3999, 300)
