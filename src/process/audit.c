@@ -13,6 +13,7 @@
 
 #include "src/process/restrict.h"
 #include "src/process/seccomp.h"
+#include "src/syntax/values.h"
 
 #define FAMILIES    46 /* of socket(2) */
 #define SETUID_MODE 04755
@@ -148,20 +149,11 @@ static bool names(const struct words *words, const char *path)
 	return false;
 }
 
-/* It, or something above it, is among them. */
-static bool covers(const struct words *words, const char *path)
-{
-	for (size_t i = 0; i < words->count; i++)
-		if (overlaps(words->word[i], path) && strlen(words->word[i]) <= strlen(path))
-			return true;
-	return false;
-}
-
 static bool reads(const struct subject *subject, const char *path)
 {
 	const struct words *allowed = subject->def->cage.paths;
 
-	if (subject->empty || covers(&subject->def->hidden, path))
+	if (subject->empty || paths_cover(&subject->def->hidden, path))
 		return false;
 	return !is_on(subject, CAGE_PATHS) || names(&allowed[CAGE_READ], path) ||
 	       names(&allowed[CAGE_WRITE], path);
@@ -171,7 +163,7 @@ static bool writes(const struct subject *subject, const char *path)
 {
 	const struct cage *cage = &subject->def->cage;
 
-	if (!reads(subject, path) || covers(&cage->read_only, path))
+	if (!reads(subject, path) || paths_cover(&cage->read_only, path))
 		return false;
 	return (!is_on(subject, CAGE_PATHS) || names(&cage->paths[CAGE_WRITE], path)) &&
 	       (!is_on(subject, CAGE_READ_ONLY_ROOT) || names(&cage->writable, path));

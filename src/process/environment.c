@@ -12,6 +12,7 @@
 #include "src/base/small_file.h"
 #include "src/process/text.h"
 #include "src/syntax/environment_names.h"
+#include "src/syntax/values.h"
 
 #define VARIABLES_MAX 1024
 #define MADE_BYTES    4096 /* of the variables that we make; the others stay where they are */
@@ -212,10 +213,14 @@ static bool make_end(struct environment *environment, int status)
 }
 
 /* A worker of this program does not try what it may not: a refused call is told as such. */
-static bool may_notify(const struct service_def *service, bool builtin)
+static bool may_notify(const struct service_def *service, const char *path, bool builtin)
 {
 	const struct cage *cage = &service->cage;
 
+	/* php-fpm, for one, warns of a socket that it cannot reach. */
+	if (!path || (!service->root && paths_cover(&service->hidden, path) &&
+		      !paths_cover(&cage->writable, path)))
+		return false;
 	if (!builtin || !(cage->on >> CAGE_FAMILIES & 1))
 		return true;
 	for (size_t i = 0; i < cage->family_count; i++)
@@ -232,7 +237,8 @@ static bool make_ours(struct environment *environment, const struct service_def 
 	return make(environment, "INVOCATION_ID", context->invocation) &&
 	       (!context->ended || make_end(environment, *context->ended)) &&
 	       make(environment, "NOTIFY_SOCKET",
-		    may_notify(service, builtin) ? context->notify_path : NULL) &&
+		    may_notify(service, context->notify_path, builtin) ? context->notify_path
+								       : NULL) &&
 	       (!listens || (make_number(environment, "LISTEN_FDS", context->listen_count) &&
 			     make_number(environment, "LISTEN_PID", (unsigned long)getpid()))) &&
 	       /* sd_watchdog_enabled(3). */

@@ -278,6 +278,17 @@ bool value_path(const struct place *place, const char *text)
 	return good || place_expected(place, text, "an absolute path without //, . and ..");
 }
 
+bool paths_cover(const struct words *paths, const char *path)
+{
+	for (size_t i = 0; i < paths->count; i++) {
+		const size_t length = strlen(paths->word[i]);
+		if (length > 0 && strncmp(path, paths->word[i], length) == 0 &&
+		    (!path[length] || path[length] == '/' || path[length - 1] == '/'))
+			return true;
+	}
+	return false;
+}
+
 bool path_is_local(const char *path)
 {
 	static const char *const below[] = {"/dev/", "/etc/", "/proc/", "/run/",

@@ -45,6 +45,8 @@ bool value_disk(const struct place *place, const char *text);
 bool value_path(const struct place *place, const char *text);
 /* A path within a site. It cannot end a quoted text in the configuration of a server. */
 bool value_site_path(const struct place *place, const char *text);
+/* The path, or a directory above it, is among them. */
+bool paths_cover(const struct words *paths, const char *path);
 bool path_is_local(const char *path);
 /* A path where PID 1 itself may look: nothing there waits for a server or for a replicated disk. */
 bool value_local_path(const struct place *place, const char *text);

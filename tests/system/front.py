@@ -38,6 +38,7 @@ class Front(test_web_server.Site):
         self.numbers = itertools.count(1002)
         self.supervised = Supervised(dict.fromkeys(ELSEWHERE, NOTHING), SERVICES, namespace=True, extra=["--node=php1"])
         self.change("wake/wake", "/run/supervisor", "@RUN@")
+        self.change("php-cgi/php-cgi@", "/run/supervisor", "@RUN@")
         self.change("php-cgi/access-logs", "@access-logs ", "@access-logs --every=1 ")
         self.write_cluster(cluster)
         os.makedirs(self.supervised.path("stage/srv/.certificates"))
