@@ -44,6 +44,15 @@ def test_arguments_arrive_as_typed_and_stay_out_of_the_log(site):
     assert "hidden" not in site.ctl("log", "command@b.example").stdout
 
 
+def test_a_compressed_phar_runs(site):
+    done = site.in_network(*as_owner(site), "-dphar.readonly=0", input=r"""<?php $phar = new Phar('tool.phar');
+        $phar['main.php'] = '<?php echo __FILE__, " ", $argv[1];';
+        $phar->setStub("#!/usr/bin/env php\n" . Phar::createDefaultStub('main.php'));
+        $phar->compressFiles(Phar::GZ);""")
+    assert done.returncode == 0, done.stderr
+    assert site.in_network(*as_owner(site), "tool.phar", "list").stdout == "phar:///srv/b.example/tool.phar/main.php list"
+
+
 def test_a_backup_key_runs_nothing(site):
     done = site.in_network(*as_owner(site, "backups"), "-v")
     assert (done.returncode, done.stdout, done.stderr) == (1, "", "php: this key may only fetch files\n")
