@@ -265,7 +265,8 @@ static bool tell_web_server(const struct https *https)
 	struct control_service server = {0};
 	pid_t before;
 
-	client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, find_state, &server);
+	if (!client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, find_state, &server))
+		return false;
 	const pid_t pid = server.pid;
 	if (pid == 0 || strcmp(server.state, "ready") != 0)
 		return pid == 0 || !https->settled;

@@ -225,7 +225,11 @@ static void ask_all(struct settings *settings)
 
 	settings->apply.step = STEP_CHECK;
 	settings->apply.until_ms = loop_now_ms() + ANSWER_MS;
-	client_ask(getenv("SUPERVISOR_RUN"), &members, MEMBERS_MS, ask_member, settings);
+	if (!client_ask(getenv("SUPERVISOR_RUN"), &members, ANSWER_MS / 2, ask_member, settings)) {
+		say(&settings->apply, "%s: process 1 did not list the nodes in time",
+		    settings->context.self->name);
+		settings->apply.refused = true;
+	}
 	conclude(settings);
 }
 

@@ -157,7 +157,7 @@ static int begin(const char *run_dir, struct control_request *request)
 	return fd;
 }
 
-void client_ask(const char *run_dir, struct control_request *request, uint32_t within_ms,
+bool client_ask(const char *run_dir, struct control_request *request, uint32_t within_ms,
 		void (*each)(void *owner, const struct control_record *record), void *owner)
 {
 	const uint64_t end_ms = loop_now_ms() + within_ms;
@@ -176,6 +176,7 @@ void client_ask(const char *run_dir, struct control_request *request, uint32_t w
 	}
 	if (fd >= 0)
 		close(fd);
+	return record.type == CONTROL_END;
 }
 
 int client_watch(const char *run_dir)

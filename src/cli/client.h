@@ -38,8 +38,9 @@ int client_learn(const struct client_options *options, struct control_request *r
 /* One whole record, waited for: 0. -1 with errno; errno 0: the supervisor hung up. */
 int client_receive(int fd, struct control_record *record);
 
-/* All records of a short answer, as far as they come within that time. */
-void client_ask(const char *run_dir, struct control_request *request, uint32_t within_ms,
+/* All records of a short answer, as far as they come within that time. False: not all came.
+ * Process 1 does not answer while it loads a configuration. */
+bool client_ask(const char *run_dir, struct control_request *request, uint32_t within_ms,
 		void (*each)(void *owner, const struct control_record *record), void *owner);
 
 /* A request that takes its time: its LINE records are printed on stderr as they come, the END's

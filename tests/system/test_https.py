@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -207,6 +208,30 @@ def test_a_new_certificate_costs_no_connection(tmp_path):
         assert (after["pid"], after["starts"]) == (server["pid"], server["starts"])
         wait_for("the end of those that finished the downloads",
                  lambda: not children_of_all().get(s.outside(server["pid"])))
+
+
+@needs_tls
+def test_a_certificate_that_comes_while_process_1_is_busy_is_shown_afterwards(tmp_path):
+    with secure_site({"srv/a.example/index.php": TELL}) as s:
+        s.wait_state("certificates", "ready")
+        s.wait_state("lighttpd", "ready")
+        worker = s.outside(s.wait_state("https", "ready")["pid"])
+        os.kill(worker, signal.SIGSTOP)
+        assert certificate(s, "put", "a.example", *own_pair(tmp_path, "a.example", "other.example")).returncode == 0
+
+        def sockets():
+            return set(subprocess.run(["find", f"/proc/{worker}/fd", "-lname", "socket:*", "-printf", "%l "], capture_output=True).stdout.split())
+
+        before = sockets()
+        s.signal(signal.SIGSTOP)
+        try:
+            os.kill(worker, signal.SIGCONT)
+            question = wait_for("its question", lambda: sockets() - before)
+            wait_for("it gives up", lambda: not question & sockets())
+        finally:
+            s.signal(signal.SIGCONT)
+        with Inside(f"/proc/{s.main_pid()}/ns/net"):
+            wait_for("the new certificate", lambda: names("a.example") == ["a.example", "other.example"])
 
 
 @needs_tls
