@@ -20,7 +20,8 @@
 #include "src/cli/client.h"
 
 #define ASK_MS		 1000
-#define FRESH_MS	 250 /* a flood of requests must not reach process 1 */
+#define FRESH_MS	 250   /* a flood of requests must not reach process 1 */
+#define SILENT_MS	 20000 /* how long the last answer counts while process 1 gives none */
 #define REQUEST_SECONDS	 5
 #define RESPONSE(status) "HTTP/1.1 " status "\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 
@@ -42,15 +43,30 @@ static void hear(void *owner, const struct control_record *record)
 							       view->said.state == MEMBER_SUSPECT);
 }
 
+/* During `apply`, process 1 is busy on all web nodes at once, and they serve all the same. */
+static void refresh(const char *run, struct health *health)
+{
+	static uint64_t silent_since_ms;
+	struct health heard = {0};
+
+	if (client_ask(run, &(struct control_request){.verb = CONTROL_MEMBERS}, ASK_MS, hear,
+		       &heard)) {
+		*health = heard;
+		silent_since_ms = 0;
+	} else if (!silent_since_ms) {
+		silent_since_ms = loop_now_ms();
+	} else if (loop_now_ms() - silent_since_ms >= SILENT_MS) {
+		health->ready = false;
+	}
+}
+
 static const char *response(const char *run)
 {
 	static struct health health;
 	static uint64_t next_ms;
 
 	if (loop_now_ms() >= next_ms) {
-		health = (struct health){0};
-		client_ask(run, &(struct control_request){.verb = CONTROL_MEMBERS}, ASK_MS, hear,
-			   &health);
+		refresh(run, &health);
 		next_ms = loop_now_ms() + FRESH_MS;
 	}
 	return health.ready && health.sees_php ? RESPONSE("200 OK")

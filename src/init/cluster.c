@@ -110,7 +110,8 @@ void cluster_show(struct supervisor *sv)
 	if (!view.running)
 		return;
 	supervise_all_ready(sv, &ready, &failed);
-	node->ready = supervise_may_be_asked(sv) && sv->goal == GOAL_RUN && !cluster_is_draining();
+	node->ready = supervise_may_be_asked(sv, node->ready) && sv->goal == GOAL_RUN &&
+		      !cluster_is_draining();
 	node->services = (uint16_t)sv->count;
 	node->services_ready = (uint16_t)ready;
 	node->services_failed = (uint16_t)failed;

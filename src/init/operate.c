@@ -348,11 +348,14 @@ static bool concerns_only_its_site(const struct supervisor *sv, size_t i)
 	       (instance->arrives || (instance->def->slice.name && past_first_start));
 }
 
-bool supervise_may_be_asked(const struct supervisor *sv)
+bool supervise_may_be_asked(const struct supervisor *sv, bool was_ready)
 {
-	for (size_t i = 0; i < sv->count; i++)
-		if (is_missing(sv, i) && !concerns_only_its_site(sv, i))
+	for (size_t i = 0; i < sv->count; i++) {
+		const bool excused =
+			was_ready && sv->instance[i]->excused && sv->service[i].comes_back;
+		if (is_missing(sv, i) && !concerns_only_its_site(sv, i) && !excused)
 			return false;
+	}
 	return true;
 }
 

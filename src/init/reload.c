@@ -195,6 +195,14 @@ static bool readmit(struct supervisor *sv, const struct service_def *old,
 	return good;
 }
 
+static void renew(struct supervisor *sv, uint16_t index)
+{
+	struct instance *instance = sv->instance[index];
+
+	sv->service[index].renew = instance->arrives = instance->excused = true;
+	instance->reloaded = sv->reloads;
+}
+
 /* It goes on by its new definition, or is restarted for it. */
 static void take_or_renew(struct supervisor *sv, uint16_t index, bool wanted)
 {
@@ -219,8 +227,7 @@ static void take_or_renew(struct supervisor *sv, uint16_t index, bool wanted)
 	}
 	instance->next = def;
 	instance->only_reload |= !service->renew;
-	service->renew = instance->arrives = true;
-	instance->reloaded = sv->reloads;
+	renew(sv, index);
 }
 
 static void leave(struct supervisor *sv, uint16_t index)
@@ -235,10 +242,8 @@ static void leave(struct supervisor *sv, uint16_t index)
 /* What it reads says something else. A restart for that is not taken back by the next reload. */
 static void follow(struct supervisor *sv, uint16_t index, unsigned follows)
 {
-	if (follows >> RELOAD_RESTARTED & 1) {
-		sv->service[index].renew = sv->instance[index]->arrives = true;
-		sv->instance[index]->reloaded = sv->reloads;
-	}
+	if (follows >> RELOAD_RESTARTED & 1)
+		renew(sv, index);
 	if (follows >> RELOAD_RELOADED & 1)
 		supervise_event(sv, index, LIFE_RELOAD);
 }

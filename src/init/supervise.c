@@ -264,6 +264,9 @@ void supervise_event(struct supervisor *sv, uint16_t index, enum life_event even
 		bool acted = instance_act(instance, actions);
 		if (life->state != before || life->starts != starts) {
 			instance->arrives &= life->state != LIFE_READY;
+			instance->excused &= life->state != LIFE_READY &&
+					     life->state != LIFE_BACKOFF &&
+					     life->state != LIFE_FAILED;
 			tell(sv, index, before);
 			if (sv->changed)
 				sv->changed(sv, index);

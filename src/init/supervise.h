@@ -61,6 +61,7 @@ struct instance {
 	bool only_reload;  /* that it is being restarted (`renew`), nobody asked but a reload */
 	uint32_t reloaded; /* number of the reload that last started or restarted it; 0: none */
 	bool arrives;	   /* … and it was not ready since */
+	bool excused;	   /* a reload restarts it, and that attempt has not ended yet */
 	uint16_t index;
 	struct life_policy policy;
 	const struct seccomp_program *seccomp; /* NULL: no filter */
@@ -234,7 +235,8 @@ void supervise_alarm_word(const struct supervisor *supervisor, char *word, size_
 /* All that the profile wants up is up. */
 bool supervise_all_ready(const struct supervisor *supervisor, unsigned *ready, unsigned *failed);
 /* Likewise, for who asks this node: a site that a reload brings or changes, or that has ended its own workers, does not keep visitors
- * of the others away. */
-bool supervise_may_be_asked(const struct supervisor *supervisor);
+ * of the others away. A node that `was_ready` also stays so while a reload restarts a service:
+ * `apply` does that on all nodes at once. */
+bool supervise_may_be_asked(const struct supervisor *supervisor, bool was_ready);
 
 #endif

@@ -1,0 +1,62 @@
+"""What a web node tells a load balancer while it takes new settings, as all web nodes do at once."""
+
+import contextlib
+import http.client
+import json
+import pathlib
+import signal
+import time
+
+import pytest
+
+import test_backends
+from supervised import free_port, shipped_service, wait_for
+from test_backends import DUTY, Site
+
+pytestmark = test_backends.pytestmark
+
+
+@pytest.fixture
+def web(tmp_path):
+    with contextlib.ExitStack() as stack:
+        site, port = Site(stack, tmp_path), free_port()
+        health = shipped_service("health@").replace("requires = network\n", "").replace("0.0.0.0", "127.0.0.1")
+        site.start("php1", "gossip")
+        node = site.start("web1", f"gossip duty health@{port}", {"duty": DUTY, "health@": health})
+        site.fit("web1")
+        node.wait_state(f"health@{port}", "ready")
+        node.port = port
+        wait_for("200", lambda: status(node) == 200)
+        yield node
+
+
+def status(web):
+    time.sleep(0.3)  # it repeats a response for 250 ms
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", web.port, timeout=60)) as connection:
+        connection.request("GET", "/")
+        return connection.getresponse().status
+
+
+def test_a_restart_for_new_settings_counts_only_if_it_fails(web):
+    def services_ready():
+        return next(member["services_ready"] for member in json.loads(web.ctl("members", "--json").stdout) if member["self"])
+
+    before = services_ready()
+    pathlib.Path(web.run + "-fit").unlink()
+    web.write("services/duty.service", DUTY.replace("600", "601"))
+    web.ctl("reload", "--no-wait")
+    wait_for("gossip tells of the restart", lambda: services_ready() < before)
+    assert status(web) == 200
+    web.write("services/duty.service", DUTY.replace("/bin/sleep", "/bin/false"))
+    web.ctl("reload", "--no-wait")
+    wait_for("503", lambda: status(web) == 503)
+
+
+def test_a_busy_process_1_counts_only_if_it_stays_silent(web):
+    web.signal(signal.SIGSTOP)
+    try:
+        assert status(web) == 200
+        wait_for("503", lambda: status(web) == 503, 120)
+    finally:
+        web.signal(signal.SIGCONT)
+    wait_for("200", lambda: status(web) == 200)
