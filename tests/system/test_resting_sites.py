@@ -30,6 +30,8 @@ def test_two_thousand_sites_have_no_services_until_they_are_used():
             assert node.tell("/", host=f"www.{name}")["server"]["DOCUMENT_ROOT"] == f"/srv/{name}"
         assert node.ask("/name.txt", host="s7.example").body == b"s7.example"
         assert services_of(node, "s8.example") == []
+        metrics = pathlib.Path(node.place, "run/metrics-wake/node")
+        wait_for("their count", lambda: f"sites_awake {sum(name.startswith('php-cgi@') for name in services_of(node))}\n" in metrics.read_text())
         before = node.supervised.status("php-cgi@s0.example")["pid"]
 
         node.file("new.example", "index.php", "<?php echo 'new';")
