@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import tempfile
 import time
@@ -125,6 +126,21 @@ def test_a_node_that_cannot_take_them_is_named(sites):
     answer = sites.apply(sites.write(), code=1)
     assert "php1: is there, but does not ask for settings" in answer.stderr and "nothing was changed" in answer.stderr
     assert len(list((sites.directory / "settings").glob("*.tar"))) == 0
+
+
+def test_a_silent_process_1_does_not_let_settings_pass_unchecked(sites):
+    data1 = sites.nodes["data1"].supervised
+    assert sites.nodes["php1"].ctl("stop", "settings").returncode == 0  # apply waits 3 s for it, and then lists the nodes
+    sites.shares["b.example"] = 1002
+    apply = data1.ctl_begin("apply", sites.write(), "--yes")
+    assert "data1, if applied" in apply.stderr.readline()
+    data1.signal(signal.SIGSTOP)
+    try:
+        said = apply.communicate(timeout=180)[1]
+    finally:
+        data1.signal(signal.SIGCONT)
+    assert not list((sites.directory / "settings").glob("*.tar"))
+    assert apply.returncode == 1 and "data1: process 1 did not list the nodes in time" in said
 
 
 def test_what_counts_is_taken_also_when_its_operator_and_a_node_die_over_it(sites):
