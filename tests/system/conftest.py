@@ -11,7 +11,7 @@ import pytest
 import unpacked
 from supervised import SANITIZED
 
-SHARES_A_FIXTURE = 'scope="module"|@both_ways|from test_web_server import .*site'
+SHARES_A_FIXTURE = 'from backup_cluster import|scope="module"|@both_ways|from test_web_server import .*site'
 
 
 @pytest.fixture(params=[os.geteuid() == 0] if SANITIZED else [False, True], ids=lambda inside: "namespace" if inside else "process")

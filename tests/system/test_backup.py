@@ -1,6 +1,5 @@
 """Backups and restores with the real restic, MariaDB, PHP and lighttpd. The tests are one story, in order."""
 
-import contextlib
 import os
 import re
 import subprocess
@@ -9,86 +8,9 @@ import time
 
 import pytest
 
-from process_cluster import OUTSIDE, ProcessCluster, peers, pytestmark  # noqa: F401
+from backup_cluster import A, B, h, log_for_a_failure, pytestmark  # noqa: F401
+from process_cluster import OUTSIDE, peers
 from supervised import wait_for
-
-A, B = "a.example", "b.example"
-SITES = (f"[site {A}]\naddress = nfs\nuser = 1001\ndatabase = yes\ncron = 0 0 1 1 * php index.php\nnames = shop.example\n"
-         f"[site {B}]\naddress = nfs\nuser = 1002\ndatabase = yes\n")
-
-
-class Hosting(ProcessCluster):
-    def active(self):
-        def find():
-            return next((name for name in ("data1", "data2")
-                         if self.nodes[name].alive and self.nodes[name].supervised.status("backup")["why"].startswith("active")), None)
-        return wait_for("an active node", find)
-
-    def run(self, *words, code=0):
-        done = self.do(self.active(), *words, code=code)
-        return done.stdout + done.stderr
-
-    def client(self, *words):
-        return self.inside(self.active(), "mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-Nn", *words)
-
-    def sql(self, statements):
-        return subprocess.check_output(self.client("-e", statements), text=True).split()
-
-    def state(self, site=A):
-        found = {}
-        for path in (self.data / site).rglob("*"):
-            name, st = str(path.relative_to(self.data / site)), path.lstat()
-            if name.split("/")[0] not in (".sessions", ".database", ".logs"):
-                content = os.readlink(path) if path.is_symlink() else (path.read_bytes(), st.st_mtime) if path.is_file() else None
-                found[name] = oct(st.st_mode), st.st_uid, st.st_gid, content
-        return found, self.sql(f"USE {site.replace('.', '_')}; SHOW TABLES; SELECT * FROM posts")
-
-    def serves(self, text, site=A):
-        wait_for(f"{site} shows {text}", lambda: self.get(site) == (200, text))
-
-    def vandalise(self):
-        self.put(A, {"index.php": "<?php echo 'hacked';", "up/shell.php": "evil", ".user.ini": "evil=1"})
-        (self.data / A / "private").chmod(0o666)
-        self.sql("USE a_example; UPDATE posts SET title = 'spam'; CREATE TABLE IF NOT EXISTS evil (n INT)")
-        self.serves("hacked")
-
-    def jobs(self):
-        return {row["site"]: row for row in self.ask(self.active(), "backup", "list")}
-
-    def age_record(self, job, hours, failures=0):
-        then = int(time.time()) - hours * 3600
-        for path in self.data.glob(f".backup/*/{job}"):
-            path.write_text(f"{then} {then} 1 {int(time.time())} {then} {failures} ")
-
-    def restic(self, *words):
-        return subprocess.check_output(["restic", "--no-cache", "-r", self.directory / "rest/hosting", *words], text=True, errors="replace",
-                                       env={**os.environ, **peers.RESTIC_ENVIRONMENT})
-
-    @contextlib.contextmanager
-    def open_transaction(self):
-        """A dump can pass, but DROP TABLE waits."""
-        with subprocess.Popen(self.client("a_example"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as client:
-            client.stdin.write("BEGIN; SELECT * FROM posts;\n")
-            assert client.stdout.readline()
-            yield
-
-
-@pytest.fixture(scope="module")
-def h(image_programs):
-    options = f"database = db\nbackup = rest:http://{OUTSIDE}:8000/hosting\nbackup-hour = {(time.gmtime().tm_hour + 12) % 24}\n"
-    with Hosting(options, SITES) as cluster, peers.running(peers.rest_server(cluster.directory / "rest", f"{OUTSIDE}:8000")):
-        for name in ("client", "server"):
-            subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", cluster.directory / name], check=True)
-        cluster.data_secrets += f"backup-ssh-key = {''.join((cluster.directory / 'client').read_text().splitlines()[1:-1])}\n"
-        cluster.start()
-        cluster.wait_ready()
-        yield cluster
-
-
-@pytest.fixture(autouse=True)
-def log_for_a_failure(h):
-    yield
-    print(h.run("log", "backup", "--lines=12"), h.run("backup", "list"))
 
 
 def test_the_first_backup_creates_the_repository_and_needs_no_command(h):
