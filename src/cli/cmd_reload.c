@@ -13,6 +13,7 @@ struct printer {
 	bool json, first;
 	const char *open; /* JSON: the list that is open */
 	uint32_t kept;
+	char warning[CONFIG_FINDING_BYTES];
 };
 
 /* The lists of the answer in JSON: "changes", and then "findings". */
@@ -44,6 +45,8 @@ static void json_change(struct printer *p, const struct control_change *change)
 
 	if (strcmp(change->what, "kept") == 0) {
 		p->kept = change->number;
+	} else if (strcmp(change->what, CONTROL_WARNING) == 0) {
+		snprintf(p->warning, sizeof(p->warning), "%s", change->text);
 	} else if (strcmp(change->what, "refused") == 0) {
 		open_list(p, findings);
 		json_string(&p->first, NULL, change->text);
@@ -82,6 +85,8 @@ static int call(const struct client_options *options, struct control_request *re
 	if (options->json) {
 		json_close(&printer.first, ']');
 		json_number(&printer.first, "kept", printer.kept);
+		if (printer.warning[0])
+			json_string(&printer.first, "warning", printer.warning);
 		json_bool(&printer.first, "ok", code == EXIT_FINE);
 		json_string(&printer.first, "text", said);
 		json_close(&printer.first, '}');

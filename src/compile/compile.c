@@ -526,6 +526,8 @@ static bool load_services(struct config *config, struct loader *loader,
 	 * everything. */
 	bool good = assemble(assembly, &profile);
 	good = finish(config, assembly) && good;
+	if (config->lock_down)
+		config->capabilities = capabilities_named(loader);
 	if (good && config->ends_with && config_find(config, config->ends_with) < 0) {
 		config_report_add(loader->report, profile.file, 0,
 				  "ends-with: found %s, which is none of its services",

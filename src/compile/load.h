@@ -120,6 +120,9 @@ size_t service_size_wanted(const struct loader *loader, const char *name, size_t
 /* "NAME" or "NAME@INSTANCE", below SERVICE_NAME_BYTES. */
 bool service_name_good(const char *name);
 
+/* Of all service files, used or not. Bit N is capability N. */
+uint64_t capabilities_named(const struct loader *loader);
+
 extern const struct key profile_keys[], service_keys[];
 
 struct profile {

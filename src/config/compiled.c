@@ -333,6 +333,7 @@ const struct codec_layout compiled_config_layout = LAYOUT(
 	BYTES(watchdog.timeout_ms),
 	BYTES(shutdown_timeout_ms),
 	BOOL(lock_down),
+	BYTES(capabilities),
 	TEXT_OR_NULL(ends_with),
 	VECTOR(sysctl, sysctl_count, sysctl, ANY),
 	TEXT_OR_NULL(node),

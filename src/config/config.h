@@ -34,6 +34,7 @@ struct config {
 	struct watchdog_def watchdog; /* likewise opened early */
 	uint32_t shutdown_timeout_ms; /* all services together; 0: not said */
 	bool lock_down;		      /* once all is up, src/machine/lockdown.h */
+	uint64_t capabilities;	      /* with lock_down: those that any service file names */
 	const char *ends_with;	      /* when this service ends, the supervisor does; NULL: none */
 	struct sysctl_def *sysctl;
 	size_t sysctl_count;

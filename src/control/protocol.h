@@ -139,6 +139,8 @@ struct control_event {
 };
 
 /* What a reload does, or why it was refused. */
+#define CONTROL_WARNING "warning:" /* as `what` of the first change: `text` is a sentence */
+
 struct control_change {
 	char what[12]; /* "started", …; "kept": `number` services; "refused": a finding */
 	uint32_t number;

@@ -1,11 +1,14 @@
 #include "src/init/lock_down.h"
 
 #include <errno.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "src/base/log.h"
+#include "src/kernel/modules.h"
 #include "src/machine/lockdown.h"
+#include "src/process/privilege.h"
 
 static bool loads_modules(const struct service_def *def)
 {
@@ -38,23 +41,61 @@ static bool is_wanted(const struct supervisor *sv)
 	return sv->machine && sv->config->lock_down && sv->goal == GOAL_RUN;
 }
 
+uint64_t lock_down_capabilities(const struct config *config)
+{
+	uint64_t capabilities = config->capabilities;
+
+	for (size_t i = 0; i < config->service_count; i++) /* variables are expanded in these */
+		capabilities |= config->service[i].capabilities;
+	return capabilities & ~(UINT64_C(1) << CAP_SYS_MODULE);
+}
+
 void lock_down_if_due(struct supervisor *sv)
 {
-	uint64_t capabilities = 0;
-
 	if (sv->locked_down || !is_wanted(sv) || waited_for(sv))
 		return;
-	for (size_t i = 0; i < sv->count; i++)
-		if (!loads_modules(sv->instance[i]->def))
-			capabilities |= sv->instance[i]->def->capabilities;
 	sv->locked_down = true;
 	sv->lock_down_error = lockdown_modules() < 0 ? errno : 0;
-	lockdown_apply(capabilities);
+	sv->dropped_capabilities = lockdown_apply(lock_down_capabilities(sv->config));
 	if (sv->lock_down_error)
 		log_warnx("lock-down: the kernel goes on taking modules: %s",
 			  strerror(sv->lock_down_error));
 	log_info("lock-down: %sno capability that no service needs",
 		 sv->lock_down_error ? "" : "no more kernel modules, ");
+}
+
+/* A module that the service loads and the kernel does not have; NULL: none. */
+static const char *absent_module(const struct supervisor *sv, const struct service_def *def)
+{
+	if (!loads_modules(def))
+		return NULL;
+	const int index = supervise_find(sv, def->name);
+	if (index >= 0 && sv->service[index].life.state == LIFE_READY &&
+	    memcmp(sv->instance[index]->def->digest, def->digest, DIGEST_BYTES) == 0)
+		return NULL;
+	for (size_t i = 1; i < def->start.argv.count; i++)
+		if (!modules_present(def->start.argv.word[i]))
+			return def->start.argv.word[i];
+	return NULL;
+}
+
+const char *lock_down_obstacle(const struct supervisor *sv, const struct config *config, char *text,
+			       size_t text_bytes)
+{
+	const uint64_t lacking = lock_down_capabilities(config) & sv->dropped_capabilities;
+	const char *module = NULL;
+	char names[96];
+
+	for (size_t i = 0; sv->locked_down && !module && i < config->service_count; i++)
+		module = absent_module(sv, &config->service[i]);
+	text[0] = '\0';
+	if (module)
+		snprintf(text, text_bytes, "a reboot is needed to load the kernel module %s",
+			 module);
+	else if (lacking)
+		snprintf(text, text_bytes, "a reboot is needed before a service can have %s",
+			 privilege_names(lacking, names, sizeof(names)));
+	return text;
 }
 
 const char *lock_down_missing(const struct supervisor *sv, char *text, size_t text_bytes)
@@ -68,5 +109,7 @@ const char *lock_down_missing(const struct supervisor *sv, char *text, size_t te
 	else if (sv->lock_down_error)
 		snprintf(text, text_bytes, "failed: kernel modules can be loaded: %s",
 			 strerror(sv->lock_down_error));
+	else if (sv->locked_down)
+		lock_down_obstacle(sv, sv->config, text, text_bytes);
 	return text;
 }

@@ -15,6 +15,7 @@
 #include "src/init/instance.h"
 #include "src/init/links.h"
 #include "src/init/live.h"
+#include "src/init/lock_down.h"
 #include "src/init/reload_plan.h"
 #include "src/init/verify.h"
 #include "src/machine/machine.h"
@@ -131,6 +132,7 @@ static void tell(struct supervisor *sv, const struct reload_plan *plan)
 	static const enum reload_change follows[] = {RELOAD_RESTARTED, RELOAD_RELOADED,
 						     RELOAD_LATER};
 
+	lock_down_obstacle(sv, plan->config, outcome.warning, sizeof(outcome.warning));
 	look_at_gone(sv, plan, false);
 	for (size_t i = 0; i < plan->count; i++) {
 		const struct reload_step *step = &plan->step[i];
@@ -355,6 +357,7 @@ static void begin(void)
 {
 	outcome.count = outcome.kept = 0;
 	outcome.put_off = false;
+	outcome.warning[0] = '\0';
 	memset(&outcome.findings, 0, sizeof(outcome.findings));
 }
 

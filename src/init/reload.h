@@ -26,8 +26,9 @@ struct reload_outcome {
 		enum reload_change what;
 		char name[SERVICE_NAME_BYTES];
 	} line[RELOAD_LINES_MAX];
-	struct config_report findings; /* why it was refused */
-	bool put_off;		       /* not refused: ask again when verify_running() is false */
+	char warning[CONFIG_FINDING_BYTES]; /* it is accepted, but needs a person; "": none */
+	struct config_report findings;	    /* why it was refused */
+	bool put_off; /* not refused: ask again when verify_running() is false */
 };
 
 /* Loads the configuration anew. 0; -1: refused, nothing was changed. reload_outcome() tells more,

@@ -9,6 +9,11 @@ static size_t findings_kept(const struct config_report *report)
 	return report->count < CONFIG_FINDINGS_MAX ? report->count : CONFIG_FINDINGS_MAX;
 }
 
+static size_t warnings(const struct reload_outcome *outcome)
+{
+	return outcome->warning[0] != '\0';
+}
+
 void reload_refusal(struct control_end *end, const char *what)
 {
 	const size_t count = reload_outcome()->findings.count;
@@ -22,8 +27,9 @@ size_t reload_records(void)
 {
 	const struct reload_outcome *outcome = reload_outcome();
 
-	/* Each finding; or each change, and how many services there is nothing to say of. */
-	return outcome->findings.count ? findings_kept(&outcome->findings) : outcome->count + 1;
+	/* Each finding; or the warning, each change, and the number of unchanged services. */
+	return outcome->findings.count ? findings_kept(&outcome->findings)
+				       : warnings(outcome) + outcome->count + 1;
 }
 
 void reload_record(struct control_record *record, size_t number)
@@ -35,7 +41,11 @@ void reload_record(struct control_record *record, size_t number)
 	if (number < findings_kept(&outcome->findings)) {
 		snprintf(out->what, sizeof(out->what), "refused");
 		snprintf(out->text, sizeof(out->text), "%s", outcome->findings.finding[number]);
-	} else if (number < outcome->count) {
+	} else if (number < warnings(outcome)) {
+		snprintf(out->what, sizeof(out->what), CONTROL_WARNING);
+		snprintf(out->text, sizeof(out->text), "%s", outcome->warning);
+	} else if (number < warnings(outcome) + outcome->count) {
+		number -= warnings(outcome);
 		snprintf(out->what, sizeof(out->what), "%s",
 			 reload_change_name(outcome->line[number].what));
 		snprintf(out->text, sizeof(out->text), "%s", outcome->line[number].name);

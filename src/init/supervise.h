@@ -171,6 +171,7 @@ struct supervisor {
 	int exit_code;
 	bool locked_down;    /* src/init/lock_down.h */
 	int lock_down_error; /* errno: modules can be loaded nevertheless; 0: they cannot */
+	uint64_t dropped_capabilities; /* by the lock-down */
 
 	/*
 	 * The control socket's: told after every change of a service's state, and once all that

@@ -162,8 +162,9 @@ static int load_file(const char *path)
 
 /* Built into the kernel, or loaded from elsewhere: it has a place in sysfs or is listed in
  * modules.builtin. */
-static bool is_present(const char *release, const char *name)
+bool modules_present(const char *name)
 {
+	struct utsname kernel;
 	char path[PATH_MAX], place[MODULE_NAME_BYTES];
 	size_t i, size = 0;
 
@@ -174,7 +175,8 @@ static bool is_present(const char *release, const char *name)
 	if (access(path, F_OK) == 0)
 		return true;
 
-	snprintf(path, sizeof(path), DIRECTORY "/%s/modules.builtin", release);
+	uname(&kernel);
+	snprintf(path, sizeof(path), DIRECTORY "/%s/modules.builtin", kernel.release);
 	char *text = read_index(path, &size);
 	bool found = false;
 	for (char *line = text; line && *line && !found;) {
@@ -208,17 +210,18 @@ int modules_load(const char *name)
 	}
 	uname(&kernel);
 	if (kernel_is_closed()) {
-		if (is_present(kernel.release, name))
+		if (modules_present(name))
 			return 0;
 		log_warnx("kernel module %s: the kernel takes no more modules since it was locked "
-			  "down (lock-down of the profile)",
-			  name);
+			  "down (lock-down of the profile): name module@%s in the profile, and "
+			  "reboot",
+			  name, name);
 		return -1;
 	}
 	snprintf(path, sizeof(path), DIRECTORY "/%s/modules.dep", kernel.release);
 	char *text = read_index(path, &size);
 	if (!text) {
-		if (is_present(kernel.release, name))
+		if (modules_present(name))
 			return 0;
 		log_warn("kernel module %s: read %s", name, path);
 		return -1;
@@ -228,7 +231,7 @@ int modules_load(const char *name)
 	if (count < 0) {
 		log_warnx("kernel module %s: its line in %s is broken or too long", name, path);
 		rc = -1;
-	} else if (count == 0 && !is_present(kernel.release, name)) {
+	} else if (count == 0 && !modules_present(name)) {
 		log_warnx("kernel module %s: neither in %s nor part of the kernel", name, path);
 		rc = -1;
 	}

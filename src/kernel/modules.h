@@ -10,6 +10,7 @@
 #ifndef SUPERVISOR_KERNEL_MODULES_H
 #define SUPERVISOR_KERNEL_MODULES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #define MODULE_NAME_BYTES	64
@@ -21,6 +22,8 @@
  * the system answered.
  */
 int modules_load(const char *name);
+/* Whether it is loaded, or built into the kernel. */
+bool modules_present(const char *name);
 
 /*
  * The pure part: finds the line of `name` in the text of a modules.dep and fills path[] with

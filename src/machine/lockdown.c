@@ -26,22 +26,25 @@ int lockdown_modules(void)
 	return kernel_file_write("/proc/sys/kernel/modules_disabled", "1");
 }
 
-void lockdown_apply(uint64_t capabilities)
+uint64_t lockdown_apply(uint64_t capabilities)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
 	struct __user_cap_data_struct set[_LINUX_CAPABILITY_U32S_3];
+	uint64_t dropped = 0;
 	int has;
 
 	capabilities |= OWN;
 	/* The bounding set first, as long as nothing is given up that it takes. */
 	for (unsigned long cap = 0; (has = prctl(PR_CAPBSET_READ, cap, 0, 0, 0)) >= 0; cap++) {
-		if (has > 0 && !(capabilities >> cap & 1) &&
-		    prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
+		if (has == 0 || capabilities & BIT(cap))
+			continue;
+		dropped |= BIT(cap);
+		if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
 			log_warn("give up capability %lu", cap);
 	}
 	if (syscall(SYS_capget, &header, set) < 0) {
 		log_warn("capabilities");
-		return;
+		return dropped;
 	}
 	for (int i = 0; i < _LINUX_CAPABILITY_U32S_3; i++) {
 		uint32_t keep = (uint32_t)(capabilities >> 32 * i);
@@ -51,4 +54,5 @@ void lockdown_apply(uint64_t capabilities)
 	}
 	if (syscall(SYS_capset, &header, set) < 0)
 		log_warn("give up capabilities");
+	return dropped;
 }

@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 /* Besides what PID 1 itself needs to start, watch and stop services: bit N = CAP_N. What cannot be
- * given up is said. */
-void lockdown_apply(uint64_t capabilities);
+ * given up is said. Returns those that PID 1 had and has no longer. */
+uint64_t lockdown_apply(uint64_t capabilities);
 /* The kernel takes no more modules. */
 int lockdown_modules(void);
 
