@@ -14,6 +14,7 @@ from transport import Transport, for_each
 COMMANDS = ("version", "status", "why", "members --stats", "lease", "timers", "config")
 DATA_COMMANDS = ("fence", "quota", "certificate")
 LOG_LINES = 1000
+KERNEL_LINES = 20000  # all: the boot or a few call traces would fill LOG_LINES
 SERVICE = re.compile(r"[a-z0-9][\w.@:-]{0,63}", re.ASCII)  # it becomes a file name
 # Sites, clients and operators decide what these print: PHP errors, URLs with tokens, SQL, command lines.
 PRIVATE_LOGS = ("php-cgi", "cron", "command", "warm-up", "keep-warm", "access-log", "access-logs", "lighttpd", "nginx",
@@ -46,7 +47,7 @@ def collect(transport: Transport, node: Node) -> dict[str, str]:
         listed = transport.query(node, "status")
         for name in [service["name"] for service in listed["services"]] if health.fits(listed, health.SHAPES["status"]) else ():
             if SERVICE.fullmatch(name) and name.partition("@")[0] not in PRIVATE_LOGS:
-                if log := transport.capture(node, ["log", name, f"--lines={LOG_LINES}"]).stdout:
+                if log := transport.capture(node, ["log", name, f"--lines={KERNEL_LINES if name == 'kernel' else LOG_LINES}"]).stdout:
                     files[f"log/{name}.log"] = log
         for command in DATA_COMMANDS if node.role == "data" else ():  # last, because they can wait for the storage
             done = transport.capture(node, [command])

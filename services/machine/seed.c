@@ -21,8 +21,9 @@
 #include "src/syntax/lines.h"
 #include "src/worker/worker.h"
 
-#define PROFILE \
-	"watchdog = 30s\nlock-down = yes\nservices = log agent operator %{network-services}\n"
+#define PROFILE                                                                  \
+	"watchdog = 30s\nlock-down = yes\nservices = log kernel agent operator " \
+	"%{network-services}\n"
 #define CLUSTER_FILE                                                               \
 	"%s\ncluster = " UNJOINED "\nvoters = " UNJOINED "\n[node " UNJOINED "]\n" \
 	"role = data\ndisk = /dev/null\naddress = 192.0.2.1/32\nkey = %s\n%s"

@@ -14,7 +14,8 @@
 
 #define FILE_BYTES 4096 /* a larger KIND becomes KIND.1 */
 
-const char *const event_kinds[EVENT_KINDS] = {"node", "address", "service", "alarm", "command"};
+const char *const event_kinds[EVENT_KINDS] = {"node",  "address", "service",
+					      "alarm", "command", "kernel"};
 
 void event_record(enum event_kind kind, uint64_t age_ms, const char *format, ...)
 {

@@ -116,7 +116,7 @@ def test_a_machine_whose_profile_is_up_is_locked_down(cluster, node):
     assert cluster.read(node, "/proc/sys/kernel/modules_disabled") == "1\n"
     status = cluster.process_status(node, 1)
     for kind in ("CapPrm", "CapEff", "CapBnd"):
-        gone = {"sys_rawio": 17, "sys_module": 16, "mac_admin": 33, "syslog": 34}
+        gone = {"sys_rawio": 17, "sys_module": 16, "mac_admin": 33}
         assert not [name for name, bit in gone.items() if int(status[kind], 16) >> bit & 1], kind
         assert int(status[kind], 16) >> 21 & 1  # sys_admin: it mounts and unmounts
 
