@@ -22,6 +22,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/ssh/connections.h"
 #include "services/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
@@ -29,57 +30,28 @@
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
-#define CONNECTIONS_MAX 128
 #define OF_A_SOURCE_MAX 16
 #define FIRST_SOCKET	3 /* sd_listen_fds(3) */
 #define CONNECT_S	3
 #define PIECE_BYTES	(64 * 1024)
 
-struct visitor {
-	pid_t pid;		/* 0: the place is free */
-	struct in6_addr source; /* an IPv4 address as ::ffff:a.b.c.d */
-	uint16_t port;
-};
-
-static struct visitor visitor[CONNECTIONS_MAX];
+static struct connections connections = {.most = CONNECTIONS_MAX,
+					 .most_of_a_source = OF_A_SOURCE_MAX};
 
 /* The next one who waits at a socket; -1: there is none any more. */
-static int accept_from(int socket, struct visitor *from)
+static int accept_from(int socket, struct connection *from)
 {
 	struct sockaddr_in6 in6 = {0};
 	socklen_t length = sizeof(in6);
 	int fd = accept4(socket, (struct sockaddr *)&in6, &length, SOCK_CLOEXEC);
 
-	*from = (struct visitor){.source = in6.sin6_addr, .port = ntohs(in6.sin6_port)};
+	*from = (struct connection){.source = in6.sin6_addr, .port = ntohs(in6.sin6_port)};
 	if (in6.sin6_family != AF_INET)
 		return fd;
 	/* The port is at the same place, and behind it the address. */
 	from->source = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
 	memcpy(from->source.s6_addr + 12, &in6.sin6_flowinfo, sizeof(struct in_addr));
 	return fd;
-}
-
-/* A free place; NULL: there are too many already, of this source or of all. */
-static struct visitor *place_for(const struct in6_addr *source)
-{
-	struct visitor *place = NULL;
-	size_t same = 0;
-
-	for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
-		if (visitor[i].pid == 0)
-			place = &visitor[i];
-		else
-			same += memcmp(&visitor[i].source, source, sizeof(*source)) == 0;
-	}
-	return same < OF_A_SOURCE_MAX ? place : NULL;
-}
-
-static void look_for_ends(void)
-{
-	for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) > 0;)
-		for (size_t i = 0; i < CONNECTIONS_MAX; i++)
-			if (visitor[i].pid == pid)
-				visitor[i].pid = 0;
 }
 
 /* ---- in a process of its own ---- */
@@ -97,9 +69,30 @@ static void set_options(int fd)
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
 }
 
-/* Each source begins with a node of its own: who comes again finds what that one remembers. */
-static int connect_to_node(char **address, int count, uint16_t port, const struct in6_addr *source)
+static bool introduce(int fd, const struct connection *from, uint16_t port)
 {
+	char source[INET6_ADDRSTRLEN] = "", line[128];
+	const bool ipv4 = IN6_IS_ADDR_V4MAPPED(&from->source);
+
+	inet_ntop(ipv4 ? AF_INET : AF_INET6, from->source.s6_addr + (ipv4 ? 12 : 0), source,
+		  sizeof(source));
+	int length = snprintf(line, sizeof(line), "PROXY TCP%d %s %s %u %u\r\n", ipv4 ? 4 : 6,
+			      source, ipv4 ? "0.0.0.0" : "::", from->port, port);
+	return socket_send_all(fd, line, (size_t)length);
+}
+
+/* sshd speaks first. A full node closes the connection instead. */
+static bool is_greeted(int fd)
+{
+	char first = 0;
+
+	return recv(fd, &first, 1, MSG_PEEK) == 1;
+}
+
+/* Each source begins with a node of its own: who comes again finds what that one remembers. */
+static int connect_to_node(char **address, int count, uint16_t port, const struct connection *from)
+{
+	const struct in6_addr *source = &from->source;
 	const struct timeval most = {.tv_sec = CONNECT_S};
 	unsigned first = 0;
 
@@ -111,26 +104,16 @@ static int connect_to_node(char **address, int count, uint16_t port, const struc
 		inet_pton(AF_INET, address[(first + (unsigned)i) % (unsigned)count], &to.sin_addr);
 		if (fd < 0)
 			return -1;
+		set_options(fd);
 		setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &most, sizeof(most));
-		if (connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0) {
+		if (connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0 &&
+		    introduce(fd, from, port) && is_greeted(fd)) {
 			setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){0}, sizeof(most));
 			return fd;
 		}
 		close(fd);
 	}
 	return -1;
-}
-
-static bool introduce(int fd, const struct visitor *from, uint16_t port)
-{
-	char source[INET6_ADDRSTRLEN] = "", line[128];
-	const bool ipv4 = IN6_IS_ADDR_V4MAPPED(&from->source);
-
-	inet_ntop(ipv4 ? AF_INET : AF_INET6, from->source.s6_addr + (ipv4 ? 12 : 0), source,
-		  sizeof(source));
-	int length = snprintf(line, sizeof(line), "PROXY TCP%d %s %s %u %u\r\n", ipv4 ? 4 : 6,
-			      source, ipv4 ? "0.0.0.0" : "::", from->port, port);
-	return socket_send_all(fd, line, (size_t)length);
 }
 
 /* One direction, until its source ends. An end in order is passed on, any other ends both. */
@@ -150,15 +133,15 @@ static void pass_on(int from, int to)
 		shutdown(from, SHUT_RDWR);
 }
 
-static int serve(int client, const struct visitor *from, uint16_t port, char **address, int count)
+static int serve(int client, const struct connection *from, uint16_t port, char **address,
+		 int count)
 {
 	set_options(client);
-	int node = connect_to_node(address, count, port, &from->source);
-	if (node < 0 || !introduce(node, from, port)) {
-		log_warn("no php node takes a connection at port %u", port);
+	int node = connect_to_node(address, count, port, from);
+	if (node < 0) {
+		log_warnx("no php node takes a connection at port %u", port);
 		return 1;
 	}
-	set_options(node);
 	signal(SIGPIPE, SIG_IGN);
 	pid_t back = fork();
 	if (back == 0) {
@@ -178,19 +161,13 @@ static int serve(int client, const struct visitor *from, uint16_t port, char **a
 
 static void take(int socket, uint16_t port, char **address, int count)
 {
-	static unsigned long refused;
-	struct visitor from;
+	struct connection from;
 	int client = accept_from(socket, &from);
 
 	if (client < 0)
 		return;
-	struct visitor *place = place_for(&from.source);
+	struct connection *place = connections_admit(&connections, &from.source);
 	if (!place) {
-		refused++;
-		if ((refused & (refused - 1)) == 0)
-			log_warnx("%lu connections refused: %d at once are the most, %d of one "
-				  "source",
-				  refused, CONNECTIONS_MAX, OF_A_SOURCE_MAX);
 		close(client);
 		return;
 	}
@@ -224,7 +201,7 @@ int ssh_forward_worker(int argc, char **argv)
 	worker_hear_ends();
 	for (;;) {
 		const int some = poll(wait, (nfds_t)sockets, -1);
-		look_for_ends();
+		connections_reap(&connections);
 		for (int i = 0; some > 0 && i < sockets; i++)
 			if (wait[i].revents)
 				take(wait[i].fd, (uint16_t)port, argv + 2, argc - 2);

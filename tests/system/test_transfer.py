@@ -1,7 +1,9 @@
 """A site's files for its owner: the real sftp and rsync by the web address, through the shipped services in their cages; no machines."""
 
+import contextlib
 import os
 import shutil
+import socket
 import subprocess
 import sys
 
@@ -10,6 +12,9 @@ import pytest
 from supervised import BINARY, SANITIZED, TOP, wait_for
 from test_https import change_cluster, of
 from test_sandbox import NOTHING, Site, pytestmark  # noqa: F401
+
+sys.path.append(f"{TOP}/tests/helpers")
+from network import Inside  # noqa: E402
 
 SHARE = "/srv/b.example"
 
@@ -315,3 +320,32 @@ def test_failed_logins_lock_nobody_out(site):
     for _ in range(8):
         assert "Permission denied" in site.ssh("bob", "a.example").stderr
     assert site.sftp("bob", "pwd").returncode == 0
+
+
+@needs_ssh
+@pytest.mark.parametrize("one, other", [("TCP4 192.0.2.1", "TCP4 192.0.2.2"), ("TCP6 2001:db8::{}", "TCP6 2001:db8:0:1::1")])
+def test_one_source_cannot_take_all_places_of_a_php_node(site, one, other):
+    """The web node allowed a source as many connections as a php node of 1 GiB has. The test is the web node here."""
+    def is_greeted(source):
+        connection = held.enter_context(socket.create_connection(("127.0.0.2", 22), 60, ("127.0.0.1", 0)))
+        connection.sendall(f"PROXY {source} :: 1 22\r\n".encode())
+        return connection.recv(4) == b"SSH-"
+
+    with Inside(f"/proc/{site.main_pid()}/ns/net"), contextlib.ExitStack() as held:
+        assert not all(is_greeted(one.format(number)) for number in range(100))
+        assert is_greeted(other)
+        held.close()
+        wait_for("its places are free again", lambda: is_greeted(one.format(1)))
+    site.ctl("restart", "ssh@22")
+
+
+@needs_ssh
+def test_the_next_php_node_takes_what_a_full_one_refuses(tmp_path):
+    made = Customers(tmp_path)
+    change_cluster(made, end=f"[node php2]\nrole = php\naddress = 127.0.0.3/8\nkey = {'B' * 42}A=")
+    with made as s, Inside(f"/proc/{s.main_pid()}/ns/net"), socket.create_server(("127.0.0.3", 22)) as full, contextlib.ExitStack() as held:
+        # Neighbouring addresses begin with different nodes.
+        clients = [held.enter_context(socket.create_connection(("127.0.0.1", 22), 60, (f"127.0.0.{n}", 0))) for n in (20, 21)]
+        full.settimeout(60)
+        full.accept()[0].close()
+        assert [client.recv(4) for client in clients] == [b"SSH-"] * 2
