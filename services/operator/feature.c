@@ -22,12 +22,19 @@ const struct operator_key *operator_find(const struct cluster *cluster, const ch
 	return key;
 }
 
-const char *operator_lockout(const struct cluster *cluster)
+bool operator_is_admin(const struct cluster *cluster)
 {
-	const char *fingerprint = getenv(OPERATOR_FINGERPRINT), *address = getenv(OPERATOR_ADDRESS);
+	const char *fingerprint = getenv(OPERATOR_FINGERPRINT);
 	const struct operator_key *key = fingerprint ? operator_find(cluster, fingerprint) : NULL;
 
-	if (fingerprint && (!key || key->role != OPERATOR_ADMIN))
+	return !fingerprint || (key && key->role == OPERATOR_ADMIN);
+}
+
+const char *operator_lockout(const struct cluster *cluster)
+{
+	const char *address = getenv(OPERATOR_ADDRESS);
+
+	if (!operator_is_admin(cluster))
 		return "your own key would lose the role admin. Apply this with another admin's "
 		       "key";
 	if (address && !network_admits_operator(cluster, (struct in_addr){inet_addr(address)}))

@@ -37,6 +37,8 @@ static inline struct operator_settings *operator_settings(const struct cluster *
 
 /* NULL: the cluster has no such key. */
 const struct operator_key *operator_find(const struct cluster *cluster, const char *fingerprint);
+/* Whether this command came with an admin's key, or not by SSH. */
+bool operator_is_admin(const struct cluster *cluster);
 /* Why the operator who sent this command by SSH could not send it again with that cluster file.
  * NULL: there is no such reason. */
 const char *operator_lockout(const struct cluster *cluster);

@@ -62,6 +62,11 @@ static bool is_listed(const char *list, const char *word)
 	return false;
 }
 
+bool operator_key_is_secret(const char *name)
+{
+	return is_listed("notify heartbeat php header cron", name);
+}
+
 static bool matches(const struct rule *rule, char *const word[])
 {
 	const char *first = NULL;

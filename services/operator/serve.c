@@ -21,6 +21,7 @@
 #include "services/operator/feature.h"
 #include "services/ssh/command.h"
 #include "services/ssh/handover.h"
+#include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/socket.h"
@@ -74,12 +75,18 @@ static bool parse(struct request *request)
 	return *word;
 }
 
-/* Each line stays one line, and a long command takes several: no part of it can be hidden. */
+/* Each line stays one line, and a long command takes several: padding hides nothing. */
 static void log_command(const struct request *request, const struct operator_key *key)
 {
 	const struct handover *session = &request->session;
-	const char *rest = session->command;
+	static struct buffer shown;
 
+	if (request->verb)
+		event_print_command(buffer_begin(&shown), request->verb);
+	else
+		fputs("(no valid command)", buffer_begin(&shown));
+	buffer_end(&shown);
+	const char *rest = shown.text;
 	do {
 		char part[LOGGED_BYTES + 1];
 		size_t used = 0;
@@ -184,10 +191,11 @@ static int authorize_and_run(struct request *request, size_t others)
 	/* For each command: a connection can be older than the cluster file. */
 	worker_load(&context);
 	const struct operator_key *key = operator_find(context.cluster, request->session.forced);
+	const bool valid = parse(request);
 	log_command(request, key);
 	if (!key)
 		return refuse(request, EXIT_NO, "this key is no longer in the cluster file");
-	if (!parse(request))
+	if (!valid)
 		return refuse(request, EXIT_USAGE,
 			      "expected a verb, and at most 1 MiB with --input");
 	request->needed = operator_role_needed(request->verb);

@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <string.h>
@@ -66,7 +67,9 @@ static int run(char *const *php, int connection, struct handover *client)
 	if (!good)
 		return refuse(client, "too many arguments");
 	/* Further arguments may be passwords. */
-	log_info("%s: %.20s %.100s", client->address, word[0], count > 1 ? word[1] : "");
+	const char *script = count > 1 ? word[1] : ""; /* or an option, whose value can be secret */
+	log_info("%s: %.20s %.*s", client->address, word[0], (int)MIN(strcspn(script, "="), 100),
+		 script);
 	const pid_t pid = strcmp(word[0], "database") == 0
 				  ? start_database(word, count, client)
 				  : subprocess_start(&(struct subprocess){

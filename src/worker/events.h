@@ -3,6 +3,7 @@
 #define SUPERVISOR_WORKER_EVENTS_H
 
 #include <stdint.h>
+#include <stdio.h>
 
 /* A file for each kind, so that a flood of one kind does not displace the others. */
 #define EVENTS_DIRECTORY "/run/events"
@@ -23,7 +24,9 @@ extern const char *const event_kinds[EVENT_KINDS];
 /* Needs uid 0. It does nothing on a node without the service `monitor`. Long text is cut. */
 void event_record(enum event_kind kind, uint64_t age_ms, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* "WHO ran: WORD…". The values of KEY=VALUE are left out: they can be secrets. */
+/* Prints a command without what can be secret: the values of KEY=VALUE, and a script's arguments. */
+void event_print_command(FILE *to, char *const word[]);
+/* "WHO ran: COMMAND", likewise. */
 void event_record_command(char *const word[], const char *who_format, ...)
 	__attribute__((format(printf, 2, 3)));
 
