@@ -12,9 +12,11 @@
 #include <time.h>
 
 #include "services/settings/bundle.h"
+#include "services/settings/copy.h"
 #include "services/settings/place.h"
 #include "services/settings/settings.h"
 #include "services/settings/store.h"
+#include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/tar.h"
@@ -25,6 +27,7 @@
 #define MEET_MS	   3000 /* a node that has just come connects within a second */
 #define LOOK_MS	   300	/* at who is there */
 #define MEMBERS_MS 3000
+#define SILENT_MS  5000 /* after which a caller gives way to the next */
 #define TEXT_BYTES 512
 
 static void tell(struct settings_apply *apply, enum settings_message type, bool good,
@@ -52,7 +55,7 @@ static void say_plan(struct settings_apply *apply, const char *node, const char 
 	char line[TEXT_BYTES - NAME_BYTES - 8];
 	size_t used = 0;
 
-	if (strncmp(text, PLACE_WARNING, strlen(PLACE_WARNING)) == 0) {
+	while (strncmp(text, PLACE_WARNING, strlen(PLACE_WARNING)) == 0) {
 		say(apply, "%s: %.*s", node, (int)strcspn(text, "\n"), text);
 		text += strcspn(text, "\n");
 		text += *text == '\n';
@@ -110,6 +113,7 @@ static void conclude(struct settings *settings)
 		finish(settings, false, "nothing was changed");
 	} else if (apply->step == STEP_CHECK) {
 		apply->step = STEP_ASK;
+		apply->turn_ms = loop_now_ms();
 		tell(apply, SETTINGS_ASK, true, "");
 	} else if (apply->step == STEP_TAKE) {
 		finish(settings, !apply->refused,
@@ -291,10 +295,19 @@ static int stamp_one(void *owner, const struct tar_file *file)
 {
 	struct stamped *stamped = owner;
 	struct tar_file copy = *file;
+	struct buffer unmarked = {0};
 
-	if (strcmp(copy.name, "cluster.conf") == 0)
+	if (strcmp(copy.name, "cluster.conf") == 0) {
+		/* Only now, so that the nodes' findings have the line numbers of the copy. */
+		copy_print_unmarked(buffer_begin(&unmarked),
+				    (struct difference_text){file->data, file->bytes});
+		buffer_end(&unmarked);
+		copy.data = unmarked.text;
+		copy.bytes = unmarked.size;
 		copy.time = stamped->number;
+	}
 	const size_t used = tar_add(stamped->archive, CHANNEL_DATA_MAX, stamped->used, &copy);
+	free(unmarked.text);
 	stamped->good = used > 0;
 	stamped->used = used;
 	return stamped->good ? 0 : -1;
@@ -382,6 +395,19 @@ static void commit(struct settings *settings)
 	conclude(settings);
 }
 
+/* An open question, a stalled pipe or a lost connection must not block a restore. */
+static void dismiss_silent_caller(struct settings *settings)
+{
+	struct settings_apply *apply = &settings->apply;
+
+	if (apply->caller.fd < 0 || (apply->step != STEP_IDLE && apply->step != STEP_ASK) ||
+	    loop_now_ms() < apply->turn_ms + SILENT_MS)
+		return;
+	finish(settings, false,
+	       "nothing was changed: another command went first while this one waited. Repeat it");
+	channel_close(&apply->caller);
+}
+
 /* The one at a time; who comes meanwhile is told so. */
 static void accept_operator(struct settings *settings)
 {
@@ -390,7 +416,9 @@ static void accept_operator(struct settings *settings)
 	int fd;
 
 	while ((fd = accept4(settings->socket_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK)) >= 0) {
+		dismiss_silent_caller(settings);
 		if (apply->caller.fd < 0 && apply->step == STEP_IDLE) {
+			apply->turn_ms = loop_now_ms();
 			channel_open(&apply->caller, fd, NULL);
 			continue;
 		}

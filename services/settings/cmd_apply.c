@@ -15,6 +15,7 @@
 #include "services/network/lockout.h"
 #include "services/operator/feature.h"
 #include "services/settings/bundle.h"
+#include "services/settings/copy.h"
 #include "services/settings/feature.h"
 #include "services/settings/settings.h"
 #include "services/settings/store.h"
@@ -182,19 +183,46 @@ static size_t compare(const struct bundle *old, const struct bundle *new)
 
 /* ---- what is to be applied */
 
-/* Whoever began with an older file would undo what others have applied since. */
-static bool is_fresh(const struct client_options *options, const struct bundle *bundle,
-		     int64_t present)
+static bool is_recent(const struct client_options *options, const struct bundle *bundle,
+		      int64_t present)
 {
 	char changed[STORE_DAY_BYTES], applied[STORE_DAY_BYTES];
 
-	if (options->force || bundle->time == 0 || bundle->time >= present)
+	if (bundle->time == 0 || bundle->time >= present)
 		return true;
 	log_warnx("%s was last changed on %s UTC, before the present settings were applied, on %s "
 		  "UTC: it may undo what is new in those. Begin with `supervisor config`; "
 		  "or --force applies it as it is",
 		  options->argument[0], store_day(bundle->time, changed),
 		  store_day(present, applied));
+	return false;
+}
+
+/* A file that is based on older settings would undo what others have applied since. */
+static bool is_fresh(const struct client_options *options, const struct bundle *new,
+		     const struct present *present)
+{
+	const struct difference_text old = find(&present->bundle, "cluster.conf"),
+				     copy = find(new, "cluster.conf");
+	const enum copy_state state = copy_state(copy, old);
+	struct comparing comparing = {0};
+
+	if (state == COPY_REDACTED) {
+		log_warnx("not applied: this copy lacks the secret keys. Run `supervisor config` "
+			  "with the role admin");
+		return false;
+	}
+	/* The version says nothing about services and profiles. */
+	if (options->force || (state == COPY_CURRENT && !new->folders))
+		return true;
+	if (state == COPY_OUTDATED)
+		compare_texts(&comparing, "cluster.conf", &old, &copy);
+	if (comparing.count == 0)
+		return is_recent(options, new, present->number);
+	fflush(stdout);
+	log_warnx("not applied: the cluster file has changed since this copy was fetched, and the "
+		  "copy may undo that. Repeat your edit in a new `supervisor config`; or --force "
+		  "applies all differences above");
 	return false;
 }
 
@@ -226,7 +254,7 @@ static bool read_new(const struct client_options *options, struct channel *chann
 			log_warnx("warning: the applied services and profiles stay, because the "
 				  "earlier settings have none; `apply DIR` replaces them");
 	} else if (bundle_read(&new->bundle, path && strcmp(path, "-") != 0 ? path : NULL) < 0 ||
-		   !is_fresh(options, &new->bundle, present->number)) {
+		   !is_fresh(options, &new->bundle, present)) {
 		return false;
 	}
 	return new->bundle.folders || present->number == 0 ||
@@ -300,10 +328,7 @@ static int propose(const struct client_options *options, struct channel *channel
 		return EXIT_NO;
 	}
 	removed_sites_warn(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));
-	if (!channel_send(channel, &message)) {
-		hung_up();
-		return EXIT_NO;
-	}
+	channel_send(channel, &message); /* if the service has hung up, follow() says why */
 	return follow(options, channel);
 }
 

@@ -1,12 +1,15 @@
 /* supervisor config [FILE]: prints a cluster file. With --json, also what a client needs of it. */
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "services/network/feature.h"
 #include "services/operator/feature.h"
+#include "services/settings/copy.h"
 #include "services/settings/current.h"
 #include "services/settings/feature.h"
 #include "services/vm/feature.h"
+#include "src/base/buffer.h"
 #include "src/base/json.h"
 #include "src/cli/client.h"
 
@@ -51,6 +54,19 @@ static void print_json(const struct cluster *cluster, const char *text)
 	json_close(&first, '}');
 }
 
+static const char *copy_for_caller(const struct cluster *cluster, const char *text)
+{
+	static struct buffer copy;
+	const struct difference_text file = {text, strlen(text)};
+
+	if (operator_is_admin(cluster))
+		copy_print(buffer_begin(&copy), file);
+	else
+		copy_print_redacted(buffer_begin(&copy), file);
+	buffer_end(&copy);
+	return copy.text;
+}
+
 int cmd_config(int argc, char **argv)
 {
 	static struct arena arena;
@@ -64,6 +80,8 @@ int cmd_config(int argc, char **argv)
 	const struct cluster *cluster = current_parse(&arena, path, text);
 	if (!cluster)
 		return EXIT_NO;
+	if (options.arguments == 0)
+		text = copy_for_caller(cluster, text);
 	if (options.json)
 		print_json(cluster, text);
 	else

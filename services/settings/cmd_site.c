@@ -55,7 +55,11 @@ static uint32_t choose_user(const struct cluster *cluster, const char *name)
 		return former;
 	while (user <= SITE_USER_MAX && taken[user])
 		user++;
-	return user;
+	if (user <= SITE_USER_MAX)
+		return user;
+	log_warnx("found no free user up to %d: `site purge` frees the user of a removed site",
+		  SITE_USER_MAX);
+	return 0;
 }
 
 static bool name_of(const char *host, char name[NAME_BYTES])

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PLACE_WARNING	 "warning: " /* may begin the first line of a check's text */
+#define PLACE_WARNING	 "warning: " /* may begin the first lines of a check's text */
 #define PLACE_NEXT	 ".next"     /* below the directory, while new settings are tried */
 #define PLACE_TEXT_BYTES 4096
 

@@ -54,6 +54,7 @@ enum settings_step { STEP_IDLE, STEP_MEET, STEP_CHECK, STEP_ASK, STEP_TAKE };
 /* What `supervisor apply` is at. */
 struct settings_apply {
 	struct channel caller; /* its connection */
+	uint64_t turn_ms;      /* since then the caller's next message is awaited */
 	enum settings_step step;
 	bool refused;
 	int64_t base; /* the newest when it began: whoever was faster is not undone */

@@ -262,7 +262,7 @@ def test_one_of_a_thousand_sites_is_saved_and_restored_without_waiting_for_the_o
     h.run("restore", last, "--yes")
     assert (h.data / last / "page.txt").read_text() == "good"
     wait_for("the others' turn", lambda: h.jobs()["s3002.example"]["last_good"], 300)
-    h.do("data1", "apply", "-", "--yes", input=before)
+    h.do("data1", "apply", "-", "--yes", "--force", input=before)
 
 
 def test_a_wrong_address_is_reported_without_the_long_retries_of_restic(h):

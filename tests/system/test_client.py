@@ -86,7 +86,7 @@ class Operated(Sites):
                               input=feed, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
 
     def config(self):
-        return self.nodes["data1"].ctl("config").stdout
+        return self.nodes["data1"].ctl("config").stdout.partition("\n")[2]  # without the version
 
     def audit_log(self, node):
         return self.nodes[node].ctl("log", "operator", "--lines=1000").stdout
@@ -212,7 +212,7 @@ def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
     def users():
         return {site["host"]: site["user"] for site in json.loads(cluster.run("site", "list", "--json", key="read").stdout)["sites"]}
 
-    before = cluster.config()
+    before = cluster.run("config").stdout
     assert "--yes applies it" in cluster.run("site", "add", "b.example", code=1).stderr
     assert "+ names = x.example y.example" in cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes").stdout
     cluster.wait_sites("a.example", "b.example")
@@ -268,6 +268,63 @@ def test_an_outdated_file_and_half_a_file_are_refused(cluster):
     assert "before the present settings" in cluster.run("apply", old, "--yes", code=1).stderr
     assert "incomplete" in cluster.ssh("--", f"--input={len(cluster.config())} apply - --yes", feed=cluster.cluster_file()).stderr
     assert "c.example" in cluster.config()
+
+
+@pytest.mark.parametrize("saved", [str, lambda text: "\ufeff" + text.replace("\n", "\r\n"), lambda text: "balance = sticky\n" + text])
+def test_an_edited_copy_does_not_undo_the_change_of_a_colleague(cluster, saved):
+    """Only the file's time was compared, and editing renews that."""
+    def apply(text, *options, code=0):
+        return cluster.run("apply", "-", "--yes", *options, feed=saved(text), code=code)
+
+    early = cluster.run("config").stdout + "upload = 5M\n"
+    cluster.run("site", "add", "colleague.example", "--yes")
+    refused = apply(early, code=1)
+    assert "- [site colleague.example]" in refused.stdout and "has changed since this copy was fetched" in refused.stderr
+    late = cluster.run("config").stdout + "upload = 5M\n"
+    assert f"cluster.conf:{len(saved(late).splitlines()) + 1}: usr" in apply(late + "usr = 7\n", code=1).stderr
+    apply(late)
+    assert "nothing is different" in apply(late).stdout
+    stored = pathlib.Path(cluster.nodes["php1"].supervised.config, "cluster.conf").read_text()
+    assert "colleague" in stored and "5M" in stored and "#: version" not in stored
+    apply(early, "--force")
+    assert "colleague" not in cluster.config()
+
+
+def test_an_open_question_gives_way_to_the_next_command(cluster):
+    """An operator went to lunch at "Apply it?", and no restore could suspend its site."""
+    keyboard, terminal = pty.openpty()
+    with subprocess.Popen(cluster.command("--node=data1", "site", "add", "lunch.example"), stdin=terminal, stderr=subprocess.PIPE) as asking:
+        try:
+            said = b""
+            while b"[y/N]" not in said:
+                said += asking.stderr.read1() or pytest.fail(said.decode())
+            wait_for("its turn", lambda: cluster.nodes["data1"].ctl("site", "add", "urgent.example", "--yes").returncode == 0)
+        finally:
+            os.write(keyboard, b"y\n")
+        assert b"another command went first" in asking.stderr.read()
+    os.close(keyboard)
+    os.close(terminal)
+    assert asking.returncode == 1 and "urgent" in cluster.config() and "lunch" not in cluster.config()
+
+
+def test_only_an_admin_sees_tokens_and_passwords(cluster):
+    """The role `read` found them in the cluster file, in the log of commands and in the events."""
+    top = "Notify = http://127.0.0.1/a \\\n http://127.0.0.1/hunter2\nheartbeat = http://127.0.0.1/hunter2\n# notify = http://127.0.0.1/hunter2\n"
+    cluster.run("apply", "-", "--yes", feed=top + cluster.config() + "cron = 0 0 1 1 * php a.php hunter2\nupload = 5M # hunter2\n")
+    events = pathlib.Path(f"/proc/{cluster.nodes['data1'].supervised.main_pid()}/root/run/events")
+    events.mkdir(exist_ok=True)
+    cluster.run("--node=data1", "site", "add", "s.example", "php=mysqli.default_pw=hunter2", "header=X-Token: hunter2", "--yes")
+    for words in ("-dpassword=hunter2", "wp.phar --user_pass=hunter2", "last.php hunter2"):
+        cluster.ssh(f"run a.example php {words}")
+    log = wait_for("the log", lambda: "php last.php" in (text := cluster.audit_log("data1")) and text)
+    for text in (log, "".join(path.read_text() for path in events.iterdir())):
+        assert "site add s.example php= header= --yes" in text and "run a.example php wp.phar ..." in text and "hunter2" not in text
+    assert cluster.run("config").stdout.count("hunter2") == 7
+    for key in ("read", "operate"):
+        copy = cluster.run("config", key=key).stdout
+        assert "upload = 5M" in copy and "hunter2" not in copy + cluster.run("config", "--json", key=key).stdout
+    assert "s.example" in output(BINARY, "config", cluster.write(copy)), "it is still a cluster file, for `cluster connect`"
+    assert "lacks the secret keys" in cluster.run("apply", "-", "--yes", "--force", feed=copy, code=1).stderr
 
 
 def test_an_admin_cannot_lock_himself_out(cluster):

@@ -1,0 +1,21 @@
+/*
+ * An operator's copy of the cluster file. `config` begins it with the comment "#: version HASH", a
+ * hash of the sections and keys. `apply` refuses the copy when the cluster's file has another hash,
+ * because it would undo that change. The nodes store the file without the comment. Pure.
+ */
+#ifndef SUPERVISOR_SERVICES_SETTINGS_COPY_H
+#define SUPERVISOR_SERVICES_SETTINGS_COPY_H
+
+#include <stdio.h>
+
+#include "src/syntax/difference.h"
+
+enum copy_state { COPY_UNMARKED, COPY_CURRENT, COPY_OUTDATED, COPY_REDACTED };
+
+void copy_print(FILE *to, struct difference_text file);
+/* Without comments, and without the keys that only an admin may see. */
+void copy_print_redacted(FILE *to, struct difference_text file);
+void copy_print_unmarked(FILE *to, struct difference_text copy);
+enum copy_state copy_state(struct difference_text copy, struct difference_text present);
+
+#endif
