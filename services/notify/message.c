@@ -1,5 +1,6 @@
 #include "services/notify/message.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +13,8 @@
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 
-#define SHOWN_MAX 100
+#define SHOWN_MAX  100
+#define CHAT_BYTES 2000 /* Discord refuses more */
 
 struct message {
 	const struct worker_context *context;
@@ -21,12 +23,15 @@ struct message {
 	size_t count, open; /* the first `open` of them are not resolved */
 };
 
-/* Printable text, as a string of JSON or of curl's configuration. */
+/* Lines of printable text, as a string of JSON or of curl's configuration. */
 static void print_quoted(FILE *to, const char *before, const char *text)
 {
 	fprintf(to, "%s\"", before);
 	for (; *text; text++)
-		fprintf(to, *text == '"' || *text == '\\' ? "\\%c" : "%c", *text);
+		if (*text == '\n')
+			fputs("\\n", to);
+		else
+			fprintf(to, *text == '"' || *text == '\\' ? "\\%c" : "%c", *text);
 	fputc('"', to);
 }
 
@@ -53,14 +58,40 @@ bool message_request(const char *url, const char *json)
 	return code == 0 && status[0] == '2';
 }
 
-/* Chat services show `text` or `content` as markup, so these have no text of a site. */
-static bool send_webhook(const struct message *message, const char *url)
+/* The subject, and the other titles that fit. Chats show it as markup, so it has no text of a site. */
+static void write_chat_text(const struct message *message, const char *newline,
+			    char text[CHAT_BYTES])
 {
-	static struct buffer json;
-	FILE *to = buffer_begin(&json);
+	int used = snprintf(text, CHAT_BYTES, "%s", message->subject);
 
-	print_quoted(to, "{\"text\":", message->subject);
-	print_quoted(to, ",\"content\":", message->subject);
+	for (size_t i = 1; i < message->count; i++) {
+		char *end = text + used;
+		used += snprintf(end, (size_t)(CHAT_BYTES - used), "%s%s: %s", newline,
+				 i < message->open ? "PROBLEM" : "RESOLVED",
+				 message->problem[i]->title);
+		if (used >= CHAT_BYTES) {
+			*end = '\0';
+			return;
+		}
+	}
+}
+
+static void print_teams_card(FILE *to, const struct message *message)
+{
+	char text[CHAT_BYTES];
+
+	write_chat_text(message, "\n\n", text);
+	print_quoted(to,
+		     ",\"type\":\"message\",\"attachments\":[{"
+		     "\"contentType\":\"application/vnd.microsoft.card.adaptive\","
+		     "\"content\":{\"type\":\"AdaptiveCard\",\"version\":\"1.2\","
+		     "\"body\":[{\"type\":\"TextBlock\",\"wrap\":true,\"text\":",
+		     text);
+	fputs("}]}}]", to);
+}
+
+static void print_details(FILE *to, const struct message *message)
+{
 	print_quoted(to, ",\"cluster\":", message->context->cluster->name);
 	print_quoted(to, ",\"node\":", message->context->self->name);
 	for (size_t i = 0; i < message->count; i++) {
@@ -70,7 +101,28 @@ static bool send_webhook(const struct message *message, const char *url)
 			     ",\"detail\":", i < message->open ? message->problem[i]->text : "");
 		fprintf(to, ",\"resolved\":%s}", i < message->open ? "false" : "true");
 	}
-	fputs("]}", to);
+	fputc(']', to);
+}
+
+/*
+ * Google Chat refuses unknown fields. A workflow of Teams shows only `attachments`, which mean
+ * something else to Slack and Discord. Both are known by their paths: Teams has many host names.
+ */
+static bool send_webhook(const struct message *message, const char *url)
+{
+	static struct buffer json;
+	FILE *to = buffer_begin(&json);
+	char text[CHAT_BYTES];
+
+	write_chat_text(message, "\n", text);
+	print_quoted(to, "{\"text\":", text);
+	if (fnmatch("*/v1/spaces/*/messages[?]*", url, 0) != 0) {
+		print_quoted(to, ",\"content\":", text);
+		print_details(to, message);
+	}
+	if (strstr(url, "/triggers/manual/paths/invoke"))
+		print_teams_card(to, message);
+	fputc('}', to);
 	buffer_end(&json);
 	return message_request(url, json.text);
 }
