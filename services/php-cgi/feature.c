@@ -13,10 +13,15 @@ static const struct verb verbs[] = {
 };
 
 static const struct worker workers[] = {
-	{"access-log", access_log_worker},     {"access-logs", access_logs_worker},
-	{"warm-up", warm_up_worker},	       {"cron", cron_worker},
-	{"command", command_worker},	       {"site-limits", site_limits_worker},
-	{"php-versions", php_versions_worker}, {0},
+	{"access-log", access_log_worker},
+	{"access-logs", access_logs_worker},
+	{"warm-up", warm_up_worker},
+	{"cron", cron_worker},
+	{"command", command_worker},
+	{"old-logs", old_logs_worker},
+	{"site-limits", site_limits_worker},
+	{"php-versions", php_versions_worker},
+	{0},
 };
 
 const struct feature php_cgi_feature = {

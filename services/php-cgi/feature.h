@@ -56,6 +56,7 @@ int warm_up_worker(int argc, char **argv);
 int cron_worker(int argc, char **argv);
 int command_worker(int argc, char **argv);
 int cmd_run(int argc, char **argv);
+int old_logs_worker(int argc, char **argv);
 int site_limits_worker(int argc, char **argv);
 int php_versions_worker(int argc, char **argv);
 int cmd_fcgi(int argc, char **argv);
