@@ -2,12 +2,15 @@
 #ifndef SUPERVISOR_SERVICES_BACKUP_CLONE_H
 #define SUPERVISOR_SERVICES_BACKUP_CLONE_H
 
+#include "src/site/site.h"
+
 /* Copies the live files of a site into a parked directory (confine.h). */
 void clone_copy_files(const char *source, const char *directory);
 /*
- * A copied settings file would lead the clone to the live site's database. So in each file that has
- * the source's database password, this replaces the password, the database's name and /srv/SOURCE.
+ * Changes what would lead the copied files to the live site: the database's name and password,
+ * /srv/SOURCE, and the host name of WordPress. `database`: the clone has one.
  */
-void clone_replace_credentials(const char *source, const char *site, const char *directory);
+void clone_adapt(const char *source, const struct cluster_share *clone, bool database,
+		 const char *directory);
 
 #endif

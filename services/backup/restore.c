@@ -132,8 +132,8 @@ static void prepare(const struct cluster *cluster, const struct cluster_share *s
 		copy(request, database, next);
 	task_make("next", 0700, 0);
 	task_write("next/path", request->path, 0600);
-	if (request->action == ACTION_CLONE && database)
-		clone_replace_credentials(request->source, site->name, "next/files");
+	if (request->action == ACTION_CLONE)
+		clone_adapt(request->source, site, database, "next/files");
 }
 
 void request_restore(struct worker_context *context, const struct request *request)
