@@ -66,6 +66,8 @@ static int is_ours(const char *disk)
 	return cache_disk_is_ours(head, (size_t)got) ? 1 : 0;
 }
 
+/* The inode tables are 3 % of the disk: too much to write while the node boots. Only fsck needs
+ * them zeroed, so the kernel does not do it either (noinit_itable). */
 static int format(const char *disk)
 {
 	char *command[] = {MKFS,
@@ -82,7 +84,7 @@ static int format(const char *disk)
 			   "-L",
 			   LABEL,
 			   "-E",
-			   "lazy_itable_init=0,lazy_journal_init=0,nodiscard",
+			   "lazy_itable_init=1,lazy_journal_init=0,nodiscard",
 			   (char *)(uintptr_t)disk,
 			   NULL};
 	int code = subprocess_run(command);
@@ -117,7 +119,8 @@ static int mount_disk(const char *disk, const char *directory)
 	 * change, and then one a day: a file in use would look older than one that was used once.
 	 * Noted in memory each time, they cost no writing. */
 	if (mount(disk, directory, "ext4",
-		  MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_STRICTATIME | MS_LAZYTIME, NULL) < 0) {
+		  MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_STRICTATIME | MS_LAZYTIME,
+		  "noinit_itable") < 0) {
 		log_warn("mount %s on %s", disk, directory);
 		return -1;
 	}
@@ -171,8 +174,8 @@ static void keep(int device, int signals, const char *directory)
 			if (length <= 0)
 				continue;
 			state[length] = '\0';
-			has_room =
-				!cachefiles_wants_room(state) || cachefiles_cull(device, directory);
+			has_room = !cachefiles_wants_room(state) ||
+				   cachefiles_cull(device, signals, directory);
 		}
 	}
 }

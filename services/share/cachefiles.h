@@ -11,7 +11,7 @@ bool cache_disk_is_ours(const uint8_t *head, size_t bytes);
 /* Does the state line of /dev/cachefiles ("cull=1 frun=… …") ask for culling? */
 bool cachefiles_wants_room(const char *state);
 /* Culls the files under `directory` that were not used for longest, until the kernel is content.
- * False: all that is left is in use. */
-bool cachefiles_cull(int device, const char *directory);
+ * False: all that is left is in use, or the descriptor `stop` is readable. */
+bool cachefiles_cull(int device, int stop, const char *directory);
 
 #endif

@@ -11,6 +11,8 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* What the kernel does at "cull NAME", and tells of how much room there is: it wants `wanted` files
@@ -40,8 +42,11 @@ static ssize_t ask_kernel(int device, char *state, size_t bytes)
 	return snprintf(state, bytes, "cull=%d frun=0", kernel.wanted > 0);
 }
 
-#define write tell_kernel
-#define read  ask_kernel
+static long stats;
+
+#define fstatat(...) (stats++, fstatat(__VA_ARGS__))
+#define write	     tell_kernel
+#define read	     ask_kernel
 #include "services/share/cull.c"
 #undef write
 #undef read
@@ -111,14 +116,14 @@ static void the_kernel_asks_for_room_in_its_state_line(void **state)
 
 #define FILES 200
 
-/* Files 0 to FILES - 1, of which 0 was looked up first, and two each in the same moment. */
-static void fill_cache(const char *top)
+/* Files 0 to files - 1, of which 0 was looked up first, and two each in the same moment. */
+static void fill_cache(const char *top, int files)
 {
 	char path[100];
 
 	snprintf(path, sizeof(path), "%s/cache", top);
 	assert_int_equal(mkdir(path, 0700), 0);
-	for (int i = 0; i < FILES; i++) {
+	for (int i = 0; i < files; i++) {
 		snprintf(path, sizeof(path), "%s/cache/%d", top, i);
 		close(creat(path, 0600));
 		const struct timespec times[2] = {{.tv_sec = 1000 + i / 2}, {.tv_sec = 1000}};
@@ -146,25 +151,48 @@ static void who_is_in_use_does_not_keep_the_others(void **state)
 	(void)state;
 
 	assert_non_null(mkdtemp(top));
-	fill_cache(top);
+	fill_cache(top, FILES);
 	kernel.in_use = 150;
 	kernel.wanted = 20;
-	assert_true(cachefiles_cull(-1, top));
+	assert_true(cachefiles_cull(-1, -1, top));
 	assert_int_equal(left_in(top, 0, 150), 150);
 	assert_int_equal(left_in(top, 150, 170), 0);
 	assert_int_equal(left_in(top, 170, FILES), FILES - 170);
 
 	kernel.wanted = 50;
-	assert_false(cachefiles_cull(-1, top));
+	assert_false(cachefiles_cull(-1, -1, top));
 	assert_int_equal(left_in(top, 0, FILES), 150);
 
 	kernel.in_use = 0;
 	kernel.wanted = 100;
-	assert_true(cachefiles_cull(-1, top));
+	assert_true(cachefiles_cull(-1, -1, top));
 	assert_int_equal(left_in(top, 0, 100), 0);
 	assert_int_equal(left_in(top, 100, FILES), 50);
 	snprintf(command, sizeof(command), "rm -r %s", top);
 	assert_int_equal(system(command), 0);
+}
+
+/* Each walk over the whole cache culled 64 files, and a stop had to wait for the last. */
+static void a_large_cache_takes_few_walks_and_holds_up_no_stop(void **state)
+{
+	enum { MANY = 12000 };
+	char top[] = "/tmp/test-cull-XXXXXX";
+	const int stop = eventfd(1, 0);
+	(void)state;
+
+	assert_non_null(mkdtemp(top));
+	fill_cache(top, MANY);
+	kernel.in_use = 0;
+	kernel.wanted = MANY / 10;
+	stats = 0;
+	assert_false(cachefiles_cull(-1, stop, top));
+	assert_int_equal(stats, 0);
+	assert_true(cachefiles_cull(-1, -1, top));
+	assert_in_range(stats, MANY, 9 * MANY);
+	assert_int_equal(left_in(top, 0, MANY / 10), 0);
+	assert_int_equal(left_in(top, 0, MANY), MANY - MANY / 10);
+	close(stop);
+	assert_int_equal(tree_remove(AT_FDCWD, top), 0);
 }
 
 int main(void)
@@ -176,6 +204,7 @@ int main(void)
 		cmocka_unit_test_setup(too_little_read_is_not_ours, blank),
 		cmocka_unit_test(the_kernel_asks_for_room_in_its_state_line),
 		cmocka_unit_test(who_is_in_use_does_not_keep_the_others),
+		cmocka_unit_test(a_large_cache_takes_few_walks_and_holds_up_no_stop),
 	};
 
 	return cmocka_run_group_tests_name("cache disk", tests, NULL, NULL);
