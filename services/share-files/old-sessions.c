@@ -5,14 +5,19 @@
  * In small steps: each file costs a lock of the cluster and a place in the journal, and visitors
  * come first. All below a share may be changed by its pages at any time: nothing is followed, and
  * nothing but what PHP made is removed.
+ *
+ * A large folder is left for later after a takeover, when none of its locks is cached, and is read
+ * less often: sessions live for a day at least.
  */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/timex.h>
 #include <unistd.h>
@@ -32,6 +37,10 @@
 #define PASSES_AFTER_USE 2  /* longer than the usual life of a session */
 #define STEP		 50 /* files looked at between two pauses */
 #define PAUSE_MS	 20
+#define FEW_FILES	 200 /* of a folder are looked at in the first hour of service */
+#define HOUR_MS		 (UINT64_C(60) * MINUTE_MS)
+#define FILES_AN_HOUR	 10000 /* a site that keeps more is left alone for as many hours */
+#define REST_HOURS_MAX	 23
 #define SETTINGS_BYTES	 65536 /* of a .user.ini that is read */
 #define FOLDERS_MAX	 1000  /* of a site that are looked into for one */
 #define JUMP_S		 10 /* a clock that differs by so much from one that only goes on has jumped */
@@ -90,9 +99,16 @@ static bool is_partial(const char *name)
 	return *name;
 }
 
+struct pass {
+	const char *address;
+	struct session_clock clock;
+	unsigned long most; /* files that are looked at in a folder */
+	unsigned long kept;
+};
+
 /* Of an open directory, if it is one; it is closed. How many were removed. */
-static unsigned long remove_old(int fd, bool (*is_ours)(const char *name),
-				const struct session_clock *clock, uint64_t lifetime_s)
+static unsigned long remove_old(int fd, bool (*is_ours)(const char *name), struct pass *pass,
+				uint64_t lifetime_s)
 {
 	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 	unsigned long removed = 0, seen = 0;
@@ -100,41 +116,49 @@ static unsigned long remove_old(int fd, bool (*is_ours)(const char *name),
 
 	if (!dir && fd >= 0)
 		close(fd);
-	for (struct dirent *entry; dir && (entry = readdir(dir));) {
+	for (struct dirent *entry; dir && seen < pass->most && (entry = readdir(dir));) {
 		if (!is_ours(entry->d_name))
 			continue;
 		if (fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-		    S_ISREG(st.st_mode) && session_is_old(clock, st.st_mtime, lifetime_s) &&
+		    S_ISREG(st.st_mode) && session_is_old(&pass->clock, st.st_mtime, lifetime_s) &&
 		    unlinkat(dirfd(dir), entry->d_name, 0) == 0)
 			removed++;
-		if (++seen % STEP == 0)
-			poll(NULL, 0, PAUSE_MS);
+		if (++seen % STEP != 0)
+			continue;
+		poll(NULL, 0, PAUSE_MS);
+		if (!serving_is(pass->address, NULL))
+			break; /* each further lock would be taken from the new server */
 	}
+	pass->kept += seen - removed;
 	if (dir)
 		closedir(dir);
 	return removed;
 }
 
-static void look_at_share(const struct cluster_share *share, int root_fd,
-			  struct session_clock clock)
+/* Returns for how many hours the site can be left alone. */
+static uint8_t look_at_share(const struct cluster_share *share, int root_fd,
+			     struct session_clock clock)
 {
 	uint64_t served_ms;
 
 	if (!serving_is(share->address->name, &served_ms))
-		return;
+		return 0;
 	int share_fd = served_open(root_fd, share->name, O_DIRECTORY);
 	if (share_fd < 0)
-		return;
+		return 0;
 	clock.watched_s = (loop_now_ms() - longer(served_ms, steady_ms)) / 1000;
+	struct pass pass = {share->address->name, clock,
+			    .most = loop_now_ms() - served_ms < HOUR_MS ? FEW_FILES : ULONG_MAX};
 	unsigned long removed = remove_old(served_open(share_fd, ".sessions", O_DIRECTORY), is_php,
-					   &clock, lifetime_of(share, share_fd));
+					   &pass, lifetime_of(share, share_fd));
 	if (removed > 0)
 		log_info("%s: %lu old sessions removed", share->name, removed);
-	removed = remove_old(served_open(share_fd, PARTIAL, O_DIRECTORY), is_partial, &clock,
+	removed = remove_old(served_open(share_fd, PARTIAL, O_DIRECTORY), is_partial, &pass,
 			     PARTIAL_LIFETIME_S);
 	if (removed > 0)
 		log_info("%s: %lu uploads that nobody finished removed", share->name, removed);
 	close(share_fd);
+	return (uint8_t)MIN(pass.kept / FILES_AN_HOUR, REST_HOURS_MAX);
 }
 
 /* The kernel is told by who sets the clock (chronyd, ntpd). */
@@ -158,6 +182,7 @@ static void forget_after_jump(time_t now)
 
 static void look_at_all(const struct worker_context *context, const char *root, uint8_t *passes)
 {
+	static uint8_t rest_hours[CLUSTER_SHARES_MAX];
 	const struct session_clock clock = {.now = time(NULL), .right = clock_is_right()};
 	int root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -167,9 +192,11 @@ static void look_at_all(const struct worker_context *context, const char *root, 
 	}
 	forget_after_jump(clock.now);
 	for (size_t i = 0; i < context->cluster->share_count; i++)
-		if (passes[i] > 0) {
+		if (rest_hours[i] > 0) {
+			rest_hours[i]--;
+		} else if (passes[i] > 0) {
 			passes[i]--;
-			look_at_share(&context->cluster->share[i], root_fd, clock);
+			rest_hours[i] = look_at_share(&context->cluster->share[i], root_fd, clock);
 		}
 	close(root_fd);
 }

@@ -41,17 +41,18 @@
 #define LOOK_MAX_MS 15000 /* the other node waits twice as long */
 #define LOOK_SHARE  20
 #define UPLOADS_MAX 8
-#define CLIENT_S    10 /* for its request */
+#define PLACES	    (UPLOADS_MAX + CLUSTER_ADDRESSES_MAX) /* a sweep can take hours */
+#define CLIENT_S    10					  /* for its request */
 
 struct keeper {
 	const char *directory;
 	gid_t group;
-	pid_t child;		   /* copies seeds */
-	int pidfd;		   /* of it; -1: there is none */
-	pid_t upload[UPLOADS_MAX]; /* 0: none */
-	pid_t taker;		   /* moves in what the other data node gave; 0: none */
-	uint64_t look_ms;	   /* no look for that before then */
-	const char *node;	   /* this one; NULL: there is no other data node */
+	pid_t child;	      /* copies seeds */
+	int pidfd;	      /* of it; -1: there is none */
+	pid_t upload[PLACES]; /* 0: none */
+	pid_t taker;	      /* moves in what the other data node gave; 0: none */
+	uint64_t look_ms;     /* no look for that before then */
+	const char *node;     /* this one; NULL: there is no other data node */
 };
 
 int share_files_connect(void)
@@ -194,14 +195,17 @@ static int serve_client(const struct keeper *keeper, int client)
 static pid_t *free_place(struct keeper *keeper)
 {
 	pid_t *free = NULL;
+	size_t uploads = 0;
 
-	for (size_t i = 0; i < UPLOADS_MAX; i++) {
+	for (size_t i = 0; i < PLACES; i++) {
 		if (keeper->upload[i] > 0 && waitpid(keeper->upload[i], NULL, WNOHANG) != 0)
 			keeper->upload[i] = 0;
 		if (keeper->upload[i] == 0)
 			free = &keeper->upload[i];
+		else
+			uploads += !sweep_is_run_by(keeper->upload[i]);
 	}
-	return free;
+	return uploads < UPLOADS_MAX ? free : NULL;
 }
 
 /* The directories of new shares, beside a seed that is being copied. Their own seeds come next. */
@@ -322,6 +326,7 @@ int share_files_worker(int argc, char **argv)
 	int signals = worker_signals();
 	if (signals < 0)
 		return 1;
+	sweep_prepare();
 	worker_ready();
 	serve(&keeper, signals);
 	if (keeper.pidfd >= 0) {

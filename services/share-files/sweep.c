@@ -3,10 +3,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,10 +18,32 @@
 #include "src/base/socket.h"
 #include "src/base/tree.h"
 #include "src/worker/worker.h"
+#include "src/site/serving.h"
 #include "src/site/visits.h"
 
-#define PREFIX ".nfs"
-#define DIGITS 24 /* the file's number, and a counter (fs/nfs/unlink.c) */
+#define PREFIX	 ".nfs"
+#define DIGITS	 24 /* the file's number, and a counter (fs/nfs/unlink.c) */
+#define STEP	 10 /* directories between two pauses */
+#define PAUSE_MS 200
+
+/* The process of the newest sweep of each address. Shared between the processes of the service. */
+static _Atomic pid_t *newest;
+
+void sweep_prepare(void)
+{
+	newest = mmap(NULL, CLUSTER_ADDRESSES_MAX * sizeof(*newest), PROT_READ | PROT_WRITE,
+		      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (newest == MAP_FAILED)
+		fatal("map shared memory");
+}
+
+bool sweep_is_run_by(pid_t pid)
+{
+	for (size_t i = 0; i < CLUSTER_ADDRESSES_MAX; i++)
+		if (newest[i] == pid)
+			return true;
+	return false;
+}
 
 static bool is_left_over(const char *name)
 {
@@ -44,10 +69,22 @@ static bool delete_one(int fd, const char *name, const struct sweep_request *req
 	       unlinkat(fd, name, 0) == 0;
 }
 
-struct sweep {
-	const struct sweep_request *request;
-	unsigned long deleted;
-};
+struct sweep sweep_begin(const struct sweep_request *request, size_t address)
+{
+	newest[address] = getpid();
+	return (struct sweep){.request = request};
+}
+
+/* Before each directory. False: the address has left, or a newer sweep has taken over. */
+static bool take_step(struct sweep *sweep)
+{
+	if (++sweep->directories % STEP == 0) {
+		poll(NULL, 0, PAUSE_MS);
+		sweep->ended =
+			!sweep_is_run_by(getpid()) || !serving_is(sweep->request->address, NULL);
+	}
+	return !sweep->ended;
+}
 
 /* Only names are looked at, and what is behind those few: each file more would be a lock more. */
 static int sweep_entry(void *owner, int fd, const struct dirent *entry, int depth)
@@ -55,21 +92,20 @@ static int sweep_entry(void *owner, int fd, const struct dirent *entry, int dept
 	struct sweep *sweep = owner;
 
 	if (entry->d_type == DT_DIR) {
-		const int below = tree_open(fd, entry->d_name);
+		const int below = take_step(sweep) ? tree_open(fd, entry->d_name) : -1;
 		if (below >= 0)
 			tree_close(below, tree_walk_entries(below, depth + 1, sweep, sweep_entry));
 	} else if (is_left_over(entry->d_name)) {
 		sweep->deleted += delete_one(fd, entry->d_name, sweep->request);
 	}
-	return 0;
+	return sweep->ended;
 }
 
-unsigned long sweep_tree(int fd, const struct sweep_request *request)
+unsigned long sweep_tree(int fd, struct sweep *sweep)
 {
-	struct sweep sweep = {request, 0};
-
-	tree_walk_entries(fd, 0, &sweep, sweep_entry);
-	return sweep.deleted;
+	sweep->deleted = 0;
+	tree_walk_entries(fd, 0, sweep, sweep_entry);
+	return sweep->deleted;
 }
 
 int sweep_serve(int client, const char *directory)
@@ -84,16 +120,23 @@ int sweep_serve(int client, const char *directory)
 		return 1;
 	}
 	worker_load(&context);
+	const struct cluster_address *address =
+		cluster_find_address(context.cluster, request.address);
+	if (!address)
+		return 0;
+	struct sweep sweep = sweep_begin(&request, (size_t)(address - context.cluster->address));
+	const size_t count = context.cluster->share_count;
 	visits_plan(&visits, context.cluster, 0);
 	int root_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	for (size_t i = 0; root_fd >= 0 && i < context.cluster->share_count; i++) {
+	for (size_t done = 0; root_fd >= 0 && done < count && !sweep.ended; done++) {
+		/* Each sweep begins elsewhere: it may be cut short in a huge site. */
+		const size_t i = ((size_t)request.known_s + done) % count;
 		const struct cluster_share *share = &context.cluster->share[i];
 		/* Of a `nearest` one the other server's clients may have files open, too. */
-		if (!visits.due[i] || share->nearest ||
-		    strcmp(share->address->name, request.address) != 0)
+		if (!visits.due[i] || share->nearest || share->address != address)
 			continue;
 		int fd = tree_open(root_fd, share->name);
-		unsigned long deleted = fd < 0 ? 0 : sweep_tree(fd, &request);
+		unsigned long deleted = fd < 0 ? 0 : sweep_tree(fd, &sweep);
 		if (deleted > 0)
 			log_info("%s: %lu files that dead clients had deleted are gone",
 				 share->name, deleted);

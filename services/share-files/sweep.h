@@ -4,6 +4,9 @@
  *
  * The server of a share tells which files its clients have open (nfsd@); all others of that name
  * that are older than this knowledge are held by nobody, and are deleted.
+ *
+ * Each takeover starts a sweep, and each directory costs cluster locks. So a sweep opens at most 50
+ * directories a second, and an address has one sweep at a time.
  */
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_SWEEP_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_SWEEP_H
@@ -32,9 +35,20 @@ void sweep_ask(const char *control, const char *address);
  * 0: it has none. Pure. */
 uint64_t sweep_read(const char *line);
 
-/* The service's side: serves one client. Exit code. */
+struct sweep {
+	const struct sweep_request *request;
+	unsigned long directories, deleted;
+	bool ended; /* before it was complete */
+};
+
+/* The service's side. Once, before it forks. */
+void sweep_prepare(void);
+bool sweep_is_run_by(pid_t pid);
+/* Serves one client. Exit code. */
 int sweep_serve(int client, const char *directory);
+/* Ends an earlier sweep of the address with that index. */
+struct sweep sweep_begin(const struct sweep_request *request, size_t address);
 /* Deletes what nobody holds in the directory `fd` and below, and returns how many that were. */
-unsigned long sweep_tree(int fd, const struct sweep_request *request);
+unsigned long sweep_tree(int fd, struct sweep *sweep);
 
 #endif

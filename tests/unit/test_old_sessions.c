@@ -179,6 +179,34 @@ static void a_wrong_clock_removes_only_what_it_saw_unused(void **state)
 	steady_ms = 0;
 }
 
+/* A new server took three cluster locks for each session of each site, and again every hour. */
+static void a_large_folder_waits_after_a_takeover_and_is_read_less_often(void **state)
+{
+	const struct cluster cluster = {.share = &share, .share_count = 1};
+	const struct worker_context context = {.cluster = &cluster};
+	uint8_t passes = 3;
+	char path[64];
+	struct stat st;
+
+	(void)state;
+	put("linked", "", 1);
+	for (int i = 0; i < FILES_AN_HOUR + FEW_FILES; i++) {
+		snprintf(path, sizeof(path), SESSION("%d"), i);
+		assert_int_equal(link("linked", path), 0);
+	}
+	look(true, 60);
+	assert_int_equal(stat("linked", &st), 0);
+	assert_in_range(st.st_nlink, FILES_AN_HOUR + 1, FILES_AN_HOUR + FEW_FILES / 2);
+
+	put("linked", "", time(NULL));
+	share.address = &elsewhere;
+	look(true, 2 * HOUR); /* only sets the time of service */
+	share.address = &here;
+	for (int hour = 0; hour < 2; hour++)
+		look_at_all(&context, root, &passes);
+	assert_int_equal(passes, 2);
+}
+
 static void reads_settings_as_php_does(void **state)
 {
 	static const struct {
@@ -210,6 +238,7 @@ int main(void)
 		cmocka_unit_test(removes_what_uploads_have_left),
 		cmocka_unit_test(follows_no_link_and_waits_for_no_fifo),
 		cmocka_unit_test(a_wrong_clock_removes_only_what_it_saw_unused),
+		cmocka_unit_test(a_large_folder_waits_after_a_takeover_and_is_read_less_often),
 		cmocka_unit_test(reads_settings_as_php_does),
 	};
 	return cmocka_run_group_tests_name("old_sessions", tests, set_up, tear_down);

@@ -22,6 +22,7 @@
 #include "services/share-files/complete.h"
 #include "services/share-files/feature.h"
 #include "services/share-files/seed.h"
+#include "src/site/serving.h"
 #include "src/site/staging.h"
 #include "services/share-files/sweep.h"
 #include "src/site/tree_copy.h"
@@ -406,14 +407,49 @@ static void test_what_dead_clients_left_is_swept(void **state)
 	int fd = open("data/g.example", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* What was renamed since it was looked may be open. */
 	request.known_s = st.st_ctime - 10;
-	assert_int_equal(sweep_tree(fd, &request), 0);
+	assert_int_equal(sweep_tree(fd, &(struct sweep){.request = &request}), 0);
 	request.known_s = st.st_ctime + 10;
-	assert_int_equal(sweep_tree(fd, &request), 2);
+	assert_int_equal(sweep_tree(fd, &(struct sweep){.request = &request}), 2);
 	close(fd);
 	assert_false(exists("data/g.example/.nfs000000000001a2b300000001"));
 	expect_text("data/g.example/sub/.nfs000000000001a2b300000003", "open");
 	assert_true(exists("data/g.example/sub/.nfsnotes"));
 	assert_true(exists("data/g.example/sub/.nfs000000000001a2b30000000"));
+}
+
+/* Each takeover added a walk over all directories, which went on after the address had left. */
+static void test_a_sweep_ends_when_its_address_leaves_or_a_newer_one_begins(void **state)
+{
+	static struct sweep_request request = {.address = "nfs", .known_s = INT64_MAX};
+	char path[64];
+
+	(void)state;
+	assert_int_equal(mkdir("wide", 0755) | mkdir("cluster", 0755) |
+				 setenv("SUPERVISOR_RUN", root, 1),
+			 0);
+	for (int i = 0; i < 30; i++) {
+		snprintf(path, sizeof(path), "wide/%d", i);
+		assert_int_equal(mkdir(path, 0755), 0);
+		snprintf(path, sizeof(path), "wide/%d/.nfs%024d", i, i);
+		write_text(path, "left");
+	}
+	const int fd = tree_open(AT_FDCWD, "wide");
+	sweep_prepare();
+	struct sweep sweep = sweep_begin(&request, 0);
+	const unsigned long first = sweep_tree(fd, &sweep);
+	assert_in_range(first, 1, 10);
+
+	serving_begin("nfs");
+	sweep = sweep_begin(&request, 0);
+	const pid_t newer = fork();
+	if (newer == 0)
+		_exit(sweep_begin(&request, 0).ended);
+	waitpid(newer, NULL, 0);
+	assert_int_equal(sweep_tree(fd, &sweep), 0);
+
+	sweep = sweep_begin(&request, 0);
+	assert_int_equal(sweep_tree(fd, &sweep), 30 - first);
+	close(fd);
 }
 
 static void test_a_sweep_stays_in_its_site(void **state)
@@ -426,7 +462,7 @@ static void test_a_sweep_stays_in_its_site(void **state)
 	assert_int_equal(symlink("../neighbour", "data/h.example/link"), 0);
 	assert_int_equal(mkfifo("data/h.example/.nfs000000000001a2b300000002", 0644), 0);
 	int fd = tree_open(data, "h.example");
-	assert_int_equal(sweep_tree(fd, &request), 0);
+	assert_int_equal(sweep_tree(fd, &(struct sweep){.request = &request}), 0);
 	close(fd);
 	expect_text("data/neighbour/.nfs000000000001a2b300000001", "open");
 }
@@ -462,6 +498,7 @@ int main(void)
 		cmocka_unit_test(test_files_that_an_earlier_release_moved_in_get_their_owner),
 		cmocka_unit_test(test_what_dead_clients_left_is_swept),
 		cmocka_unit_test(test_a_sweep_stays_in_its_site),
+		cmocka_unit_test(test_a_sweep_ends_when_its_address_leaves_or_a_newer_one_begins),
 		cmocka_unit_test(test_a_clients_open_files),
 	};
 	return cmocka_run_group_tests_name("share_files", tests, set_up, tear_down);
