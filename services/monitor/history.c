@@ -66,6 +66,18 @@ static int by_source_newest_first(const void *a, const void *b)
 	return order ? order : -by_time(a, b);
 }
 
+/* Removed nodes keep their allowances. A reader of too long a file would lose the newest lines. */
+static void drop_oldest(struct words *lines)
+{
+	size_t first = lines->count, bytes = 0;
+
+	while (first > 0 && (bytes += strlen(lines->word[first - 1]) + 1) <= HISTORY_BYTES)
+		first--;
+	lines->count -= first;
+	memmove((void *)lines->word, (void *)(lines->word + first),
+		lines->count * sizeof(*lines->word));
+}
+
 void history_settle(struct words *lines)
 {
 	char **line = lines->word;
@@ -80,6 +92,7 @@ void history_settle(struct words *lines)
 			line[kept++] = line[i];
 	lines->count = kept;
 	qsort(line, kept, sizeof(*line), by_time);
+	drop_oldest(lines);
 }
 
 struct words history_load(struct arena *arena, const struct cluster *cluster)

@@ -17,7 +17,7 @@ void history_add_lines(struct arena *arena, struct words *lines, const char *nod
 		       const char *text);
 /* Adds the events of all reports that this node has. */
 void history_add_reports(struct arena *arena, struct words *lines, const struct cluster *cluster);
-/* Sorts by time, and drops duplicates and what exceeds an allowance. */
+/* Sorts by time, and drops duplicates and what exceeds an allowance or HISTORY_BYTES. */
 void history_settle(struct words *lines);
 /* All that this node has in memory, settled. */
 struct words history_load(struct arena *arena, const struct cluster *cluster);

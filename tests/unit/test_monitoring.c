@@ -118,6 +118,24 @@ static void a_flood_of_events_displaces_none_of_another_node_or_kind(void **stat
 	arena_free(&arena);
 }
 
+static void the_events_of_many_former_nodes_do_not_outgrow_the_file(void **state)
+{
+	struct arena arena = {0};
+	struct words lines = {0};
+	char line[512];
+
+	(void)state;
+	for (int i = 0; i < HISTORY_BYTES / 400; i++) {
+		snprintf(line, sizeof(line), "2020-01-01T00:00:00.000Z n%06d alarm %0390d\n", i, 0);
+		history_add_lines(&arena, &lines, NULL, line);
+	}
+	history_add_lines(&arena, &lines, "data1", "event 2026-01-01T00:00:00.000Z alarm x\n");
+	history_settle(&lines);
+	assert_int_equal(lines.count, HISTORY_BYTES / strlen(line) + 1);
+	assert_non_null(strstr(lines.word[lines.count - 1], "data1"));
+	arena_free(&arena);
+}
+
 static bool fails_after(struct traffic *traffic, const char *request, time_t now)
 {
 	char line[64];
@@ -203,6 +221,7 @@ int main(void)
 		cmocka_unit_test_setup(a_site_that_flaps_sends_one_message_and_hides_no_other_site,
 				       setup),
 		cmocka_unit_test(a_flood_of_events_displaces_none_of_another_node_or_kind),
+		cmocka_unit_test(the_events_of_many_former_nodes_do_not_outgrow_the_file),
 		cmocka_unit_test(a_site_gives_only_errors_until_one_page_works),
 		cmocka_unit_test(a_backup_is_due_once_a_night_and_a_huge_site_goes_last),
 		cmocka_unit_test(times_are_read_as_people_and_restic_write_them),
