@@ -90,7 +90,7 @@ def prepare(command: Command) -> Request:
         request.words, request.data = [*words, "-"], read(path)
     elif command.action in ("machine write", "machine install"):
         request.stream, request.checksummed = standard_input(), True
-    elif command.verb == "fill" and count in (1, 2) or command.action == "database load" and count in (2, 3):
+    elif command.verb == "fill" and count in (1, 2) or command.action == "database load" and count in (2, 3) and not command.has("--back"):
         request.words, [path] = split_files(command, 1 if command.verb == "fill" else 2)
         if command.verb == "fill" and os.path.isdir(path):
             request.stream = directory_archive(path)

@@ -10,15 +10,20 @@
 #include <unistd.h>
 
 #include "services/backup/confine.h"
+#include "services/backup/kept.h"
 #include "services/backup/site_database.h"
 #include "services/backup/suspend.h"
 #include "services/backup/task.h"
+#include "services/database/scratch.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/served.h"
 #include "src/syntax/values.h"
 
-#define JOURNAL "journal"
+#define JOURNAL	 "journal"
+#define OLD_DUMP "old/" STATE_DUMP
+#define UNPROVED "old/unproved"
+#define SEIZED	 "seized" /* the site may be locked out of its database */
 
 /* Stored as these numbers. Each is written before its work begins. */
 enum step { STEP_NONE, STEP_SUSPEND, STEP_DATABASE, STEP_FILES_OUT, STEP_FILES_IN, STEP_DONE };
@@ -88,6 +93,7 @@ static void move_entries(const struct changeover *c, int from, int to)
 static void clean(void)
 {
 	if (task_exists(JOURNAL)) {
+		task_sync();
 		task_remove(JOURNAL);
 		task_sync();
 	}
@@ -96,21 +102,39 @@ static void clean(void)
 	task_remove("old");
 }
 
-static void finish(const char *site)
+static void note_seizure(void)
 {
+	task_write(SEIZED, "", 0600);
+	task_sync();
+}
+
+static void release_database(const char *site)
+{
+	if (!task_exists(SEIZED))
+		return;
+	site_database_release(site);
+	task_sync();
+	task_remove(SEIZED);
+}
+
+static void finish(const struct changeover *c)
+{
+	const char *site = c->site;
+
 	if (task_exists("old/files"))
 		confine_park(task_open("old/files"));
-	if (task_exists("old") && task_exists("before"))
-		task_rename("before", "trash");
-	if (task_exists("old"))
-		task_rename("old", "before");
+	if (task_exists("old")) {
+		task_remove(in_state(c, "files")); /* else it would stand for an empty site */
+		kept_add("old");
+	}
+	release_database(site);
 	const enum site_suspension to =
-		task_exists("before/suspended") ? SITE_SUSPENDED : SITE_SERVED;
+		task_exists(KEPT_LATEST "/suspended") ? SITE_SUSPENDED : SITE_SERVED;
 	suspend_change(site, SITE_RESTORING, to);
 	suspend_change(site, SITE_EMPTY, to);
 }
 
-static void undo(struct changeover *c, enum step step, bool force)
+static void undo_files(struct changeover *c, enum step step)
 {
 	if (step >= STEP_FILES_OUT)
 		open_place(c);
@@ -123,11 +147,33 @@ static void undo(struct changeover *c, enum step step, bool force)
 		move_entries(c, task_open("old/files"), c->place);
 		begin_step(c, STEP_DATABASE);
 	}
-	if (step >= STEP_DATABASE && !force && task_exists("old/" STATE_DUMP))
-		site_database_load(c->site, "old/" STATE_DUMP);
+	if (rmdir("old/files") < 0 && errno != ENOENT)
+		fatal("put all files of %s back", c->site);
+}
+
+static void undo_database(const char *site)
+{
+	if (task_exists(UNPROVED))
+		fatalx("%s: a forced restore was interrupted, and the old database cannot be put "
+		       "back: repeat `restore --force`",
+		       site);
+	if (!task_exists(OLD_DUMP))
+		return;
+	note_seizure();
+	if (site_database_replace(site, OLD_DUMP))
+		return;
+	task_sync();
+	kept_add_aside("old");
+}
+
+static void undo(struct changeover *c, enum step step)
+{
+	undo_files(c, step);
+	if (step >= STEP_DATABASE)
+		undo_database(c->site);
 	begin_step(c, STEP_SUSPEND);
-	if (!force)
-		suspend_change(c->site, SITE_RESTORING, SITE_SERVED);
+	release_database(c->site);
+	suspend_change(c->site, SITE_RESTORING, SITE_SERVED);
 	log_info("%s: an interrupted restore is undone", c->site);
 }
 
@@ -141,13 +187,20 @@ void changeover_enter(const char *site, bool force)
 	if (chdir(folder) < 0)
 		fatal("enter %s", folder);
 	const long step = strtol(task_read(JOURNAL), &state, 10);
-	if (step == STEP_DONE)
-		finish(site);
-	else if (step > STEP_NONE && step < STEP_DONE && *state)
-		undo(&(struct changeover){.site = site, .state = state + 1}, (enum step)step,
-		     force);
-	else if (task_exists(JOURNAL))
+	struct changeover c = {.site = site, .state = state + 1};
+	if (task_exists(JOURNAL) && (step <= STEP_NONE || step > STEP_DONE || !*state))
 		fatalx("cannot understand %s/" JOURNAL, folder);
+	if (step == STEP_DONE) {
+		finish(&c);
+	} else if (force && step >= STEP_DATABASE &&
+		   (task_exists(OLD_DUMP) || task_exists(UNPROVED))) {
+		undo_files(&c, (enum step)step);
+		task_remove("old/suspended");
+		task_remove("next");
+		return;
+	} else if (step != STEP_NONE) {
+		undo(&c, (enum step)step);
+	}
 	clean();
 }
 
@@ -167,50 +220,76 @@ static void install_files(struct changeover *c, uid_t user)
 		fatal("set the mode of the site's directory");
 }
 
+static bool prove(const char *site, const char *dump, bool force)
+{
+	return force ? site_database_prove_forced(site, dump) : site_database_prove(site, dump);
+}
+
+static void save_database(const char *site, bool force)
+{
+	log_info("saving the present database, and trying that copy");
+	const bool saved = site_database_save(site, OLD_DUMP);
+
+	if (saved && prove(site, OLD_DUMP, force))
+		return;
+	const char *fault = saved ? "the copy of the present database does not load"
+				  : "the present database cannot be saved";
+	if (!force)
+		fatalx("%s, so nothing was restored; --force restores without a way back", fault);
+	log_warnx("%s%s", fault, saved ? "; it is kept all the same" : ", and is given up");
+	task_write(UNPROVED, "", 0600);
+}
+
 void changeover_install(const struct cluster_share *site, const struct request *request)
 {
 	struct changeover c = {.site = site->name,
-			       .state = request->action == ACTION_UNDO ? "before" : "next"};
+			       .state = request->action == ACTION_UNDO
+						? kept_find(site->name, request->as_of)
+						: "next"};
 	const char *dump = in_state(&c, STATE_DUMP);
+	const bool database = task_exists(dump), half_loaded = task_exists(JOURNAL);
 
+	if (half_loaded && !database)
+		fatalx("the database of %s is half loaded, and this restore has none", c.site);
 	open_place(&c);
-	if (task_exists(dump))
-		site_database_check(c.site, dump);
+	if (database) {
+		log_info("trying the dump in a scratch database");
+		if (!prove(c.site, dump, request->force))
+			fatalx("the dump does not load, so nothing was restored");
+	}
 	task_make("old", 0700, 0);
 	if (request->suspended)
 		task_write("old/suspended", "", 0600);
 	log_info("suspending %s; if this command is interrupted, the site returns unchanged",
 		 c.site);
-	begin_step(&c, STEP_SUSPEND);
+	if (!half_loaded)
+		begin_step(&c, STEP_SUSPEND);
 	suspend_change(c.site, SITE_SERVED, SITE_RESTORING);
 	suspend_await(c.site);
-	if (task_exists(dump)) {
-		if (!site_database_save(c.site, "old/" STATE_DUMP) && !request->force)
-			fatalx("the present database cannot be saved; --force restores without a "
-			       "copy");
+	if (database) {
+		note_seizure();
+		site_database_seize(c.site, request->force);
+		if (!half_loaded)
+			save_database(c.site, request->force);
 		log_info("loading the database");
 		begin_step(&c, STEP_DATABASE);
-		site_database_load(c.site, dump);
+		site_database_replace(c.site, dump);
 		if (request->action == ACTION_CLONE)
 			site_database_disable_events(c.site);
 	}
 	if (c.place >= 0)
 		install_files(&c, site->user);
 	begin_step(&c, STEP_DONE);
-	finish(c.site);
+	finish(&c);
 	clean();
 }
 
 static int recover(const void *site)
 {
-	struct stat st;
-
 	if (task_lock(site, false) < 0)
 		return 0;
 	changeover_enter(site, false);
-	if (stat("before", &st) == 0 && (time(NULL) - st.st_mtime) / 86400 >= BEFORE_DAYS)
-		task_rename("before", "trash");
-	task_remove("trash");
+	kept_remove(time(NULL) - (time_t)KEPT_DAYS * 86400);
 	rmdir(task_text(RESTORE_FOLDER "/%s", (const char *)site)); /* if it is empty */
 	return 0;
 }
@@ -223,6 +302,8 @@ bool changeover_recover_all(const struct cluster *cluster)
 
 	if (!good)
 		log_warn("read " RESTORE_FOLDER);
+	if (cluster_database(cluster))
+		scratch_sweep(CLIENT_SOCKET); /* first: an undo may need the room */
 	for (int i = 0; i < count; i++) {
 		if (cluster_find_share(cluster, entry[i]->d_name))
 			good &= subprocess_wait(subprocess_call(recover, entry[i]->d_name)) == 0;

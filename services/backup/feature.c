@@ -177,7 +177,7 @@ static const struct verb verbs[] = {
 	{"restore", cmd_restore,
 	 "SITE [--as-of=TIME] [--path=PATH|--database] [--suspended] [--force] [--yes]",
 	 "replace a site's data by a backup"},
-	{"restore", cmd_restore, "SITE --back [--force] [--yes]", "undo the last restore"},
+	{"restore", cmd_restore, "SITE --back [--as-of=TIME] [--force] [--yes]", "undo a restore"},
 	{"restore", cmd_restore, "--keys [--as-of=TIME] [--yes]",
 	 "restore certificates and SSH host key"},
 	{0},

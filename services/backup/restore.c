@@ -10,6 +10,7 @@
 
 #include "services/backup/changeover.h"
 #include "services/backup/clone.h"
+#include "services/backup/kept.h"
 #include "services/backup/request.h"
 #include "services/backup/restic.h"
 #include "services/backup/site_database.h"
@@ -142,18 +143,18 @@ void request_restore(struct worker_context *context, const struct request *reque
 
 	task_site(context->cluster, request->site);
 	task_lock(request->site, true);
-	changeover_enter(request->site, request->force && request->database && !undo);
+	changeover_enter(request->site, request->force && request->database);
 	worker_reload(context);
 	const struct cluster_share *site = task_site(context->cluster, request->site);
 	if (clone && site->suspended != SITE_EMPTY)
 		fatalx("the site %s exists already", site->name);
-	if (undo && !task_exists("before"))
-		fatalx("found no restore of %s in the last %d days", site->name, BEFORE_DAYS);
 	if (!undo)
 		prepare(context->cluster, site, request);
 	worker_reload(context); /* that may have taken hours */
 	site = task_site(context->cluster, request->site);
 	changeover_install(site, request);
+	if (!clone)
+		kept_list(site->host);
 	answer_line(clone ? task_text("%s is a copy of %s", site->host, request->source)
 			  : task_text("%s is restored; `restore %s --back` undoes this", site->host,
 				      site->host));

@@ -1,4 +1,4 @@
-/* A site's database, in a task (task.h) on the node of the server. Paths to load are relative. */
+/* A site's database, in a task (task.h) on the node of the server. */
 #ifndef SUPERVISOR_SERVICES_BACKUP_SITE_DATABASE_H
 #define SUPERVISOR_SERVICES_BACKUP_SITE_DATABASE_H
 
@@ -8,11 +8,17 @@ const char *site_database_name(const char *site);
 const char *site_database_password(const char *site);
 /* A dump that empties the database first. False after a message; then there is no file. */
 bool site_database_save(const char *site, const char *path);
-/* Whether loading it can be tried. */
-void site_database_check(const char *site, const char *path);
-void site_database_load(const char *site, const char *path);
+/* Whether such a dump loads into a scratch database (scratch.h). False after a message. */
+bool site_database_prove(const char *site, const char *path);
+/* The same, even if the disk gets low. */
+bool site_database_prove_forced(const char *site, const char *path);
+/* Locks a suspended site out of its database until it is released (seize.h). */
+void site_database_seize(const char *site, bool force);
+void site_database_release(const char *site);
+/* Seizes it too. False after a message: a trigger, view, routine or event was left out. */
+bool site_database_replace(const char *site, const char *path);
 void site_database_disable_events(const char *site);
-/* With its user. */
+/* With its user, and the copies of `database load`. */
 void site_database_drop(const char *site);
 
 #endif

@@ -97,8 +97,7 @@ int cmd_restore(int argc, char **argv)
 
 	if (client_options(argc, argv, 0, 1, &o) < 0)
 		return EXIT_USAGE;
-	if (o.keys == (o.arguments == 1) || o.keys + o.back + o.database + (o.path != NULL) > 1 ||
-	    (o.back && o.as_of))
+	if (o.keys == (o.arguments == 1) || o.keys + o.back + o.database + (o.path != NULL) > 1)
 		return usage_error(argv[0], "expected one of these forms");
 	if ((!o.keys && !take_site(argv[0], o.argument[0], request.site)) ||
 	    !take_time(argv[0], o.as_of, &request.as_of) ||

@@ -19,15 +19,26 @@
 	"mysql.time_zone_name, mysql.time_zone_leap_second, mysql.time_zone_transition, "      \
 	"mysql.time_zone_transition_type; END//\nDELIMITER ;\n"
 
-void accounts_print_scope(FILE *to, const char *name)
+struct account_scope accounts_scope(const char *name)
 {
-	fputc('`', to);
+	struct account_scope scope = {"`"};
+	char *at = scope.text + 1;
+
 	for (; *name; name++) {
 		if (*name == '_')
-			fputc('\\', to);
-		fputc(*name, to);
+			*at++ = '\\';
+		*at++ = *name;
 	}
-	fputs("`.*", to);
+	memcpy(at, "`.*", sizeof("`.*"));
+	return scope;
+}
+
+void accounts_random_password(char password[DATABASE_PASSWORD_BYTES])
+{
+	uint8_t random[DATABASE_PASSWORD_BYTES / 2];
+
+	randombytes_buf(random, sizeof(random));
+	sodium_bin2hex(password, DATABASE_PASSWORD_BYTES, random, sizeof(random));
 }
 
 int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all)
@@ -63,7 +74,7 @@ static void print_account(FILE *to, const char *name, const char *password)
 		"DELIMITER //\nIF NOT EXISTS (SELECT 1 FROM mysql.db WHERE User = '%s') THEN "
 		"GRANT ALL PRIVILEGES ON ",
 		name);
-	accounts_print_scope(to, name);
+	fputs(accounts_scope(name).text, to);
 	fprintf(to, " TO '%s'; END IF//\nDELIMITER ;\n", name);
 }
 

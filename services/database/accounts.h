@@ -9,6 +9,9 @@
 #include "services/database/client.h"
 #include "services/database/credentials.h"
 
+/* With the user's name: the role by which a load creates events that must not run (limits.h). */
+#define LOAD_ROLE "_load_"
+
 struct site_accounts {
 	const char *const *site;
 	size_t count;  /* at most CLUSTER_SHARES_MAX */
@@ -22,7 +25,12 @@ int accounts_find(struct client *client, struct site_accounts *accounts, int sto
 /* Creates what is missing, and sets each password (services/database/credentials.h). Returns likewise. */
 int accounts_create(struct client *client, const struct site_accounts *accounts, int stop);
 
-/* Prints `NAME`.* for GRANT and REVOKE, where a plain `_` would match any character. */
-void accounts_print_scope(FILE *to, const char *name);
+struct account_scope {
+	char text[2 * 64 + 5]; /* for the server's longest name */
+};
+
+/* `NAME`.* for GRANT and REVOKE, where a plain `_` would match any character. */
+struct account_scope accounts_scope(const char *name);
+void accounts_random_password(char password[DATABASE_PASSWORD_BYTES]);
 
 #endif

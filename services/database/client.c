@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,9 +50,10 @@ int client_open(struct client *client, const char *socket)
 	return open_client(client, "socket", socket, "root");
 }
 
-int client_open_as(struct client *client, const char *host, const char *user)
+int client_open_for(struct client *client, const struct database *database)
 {
-	return open_client(client, "host", host, user);
+	return database->host ? open_client(client, "host", database->host, database->name)
+			      : client_open(client, database->socket);
 }
 
 void client_close(struct client *client)
@@ -98,6 +100,27 @@ int client_answer(struct client *client, char *line, size_t bytes, int stop, int
 	}
 	line[used] = '\0';
 	return 1;
+}
+
+long client_execute(const char *socket, const char *format, ...)
+{
+	struct client client;
+	va_list arguments;
+	char line[32];
+	long number = 0;
+	int answered = 0;
+
+	if (client_open(&client, socket) < 0)
+		return -1;
+	fputs("SET NAMES utf8mb4;\nUSE mysql;\nDELIMITER //\n", client.to);
+	va_start(arguments, format);
+	vfprintf(client.to, format, arguments);
+	va_end(arguments);
+	fputs("SELECT ''//\n", client.to);
+	while ((answered = client_answer(&client, line, sizeof(line), -1, -1)) > 0 && *line)
+		number = strtol(line, NULL, 10);
+	client_close(&client);
+	return answered > 0 ? number : -1;
 }
 
 static int restore_sigpipe(const void *unused)

@@ -17,6 +17,14 @@
 /* The first arguments of each client. By default it refuses a server without TLS. */
 #define CLIENT_OPTIONS "--no-defaults", "--skip-ssl"
 
+/* A database, and the way to it. Its user has the same name. */
+struct database {
+	const char *name;
+	const char *password; /* needed only to load */
+	const char *socket;
+	const char *host; /* in place of `socket`: the caller is the site, and has $MYSQL_PWD */
+};
+
 struct client {
 	pid_t pid;
 	FILE *to;
@@ -27,9 +35,15 @@ struct client {
 
 /* -1 with a message printed. */
 int client_open(struct client *client, const char *socket);
-/* The same as a site's user, over the network. $MYSQL_PWD has the password. */
-int client_open_as(struct client *client, const char *host, const char *user);
+int client_open_for(struct client *client, const struct database *database);
 void client_close(struct client *client);
+
+/*
+ * Runs statements as root, on a connection of their own. Each ends with "//\n". Returns the number
+ * that they have selected last, or else 0. -1 with a message printed.
+ */
+long client_execute(const char *socket, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
 /*
  * Waits for the next line of the answer, without its end: 1. 0: none within `ms` (-1: no limit), or

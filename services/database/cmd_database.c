@@ -16,11 +16,13 @@
 #include "services/database/feature.h"
 #include "services/database/load.h"
 #include "services/database/name.h"
+#include "services/database/scratch.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
+#include "src/syntax/moment.h"
 #include "src/worker/worker.h"
 
 #define LIST                                                                                       \
@@ -28,6 +30,7 @@
 	"COALESCE(SUM(t.DATA_LENGTH + t.INDEX_LENGTH), 0) FROM information_schema.SCHEMATA s "     \
 	"LEFT JOIN information_schema.TABLES t ON t.TABLE_SCHEMA = s.SCHEMA_NAME "                 \
 	"WHERE s.SCHEMA_NAME NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') " \
+	"AND LOCATE('" SCRATCH_PREFIX "', s.SCHEMA_NAME) <> 1 "                                    \
 	"GROUP BY s.SCHEMA_NAME ORDER BY s.SCHEMA_NAME;\nSELECT '';\n"
 
 static bool server_is_here(void)
@@ -76,18 +79,21 @@ static int list(bool json)
 	return answered > 0 ? EXIT_FINE : EXIT_NO;
 }
 
-static int load(const char *site, const char *name, const char *file, bool force)
+static int load(const char *site, const char *name, const struct client_options *options)
 {
+	const char *file = options->arguments > 2 ? options->argument[2] : NULL;
 	struct node_identity identity;
 	char password[DATABASE_PASSWORD_BYTES];
-	const struct load_request request = {.socket = CLIENT_SOCKET,
-					     .site = site,
-					     .database = name,
-					     .password = password,
-					     .file = file,
-					     .without_copy = force};
+	struct load_request request = {
+		.site = site,
+		.database = {.name = name, .password = password, .socket = CLIENT_SOCKET},
+		.file = file,
+		.force = options->force};
 
-	if (!file && isatty(0)) {
+	if (!load_take_back(&request, options->back, options->as_of))
+		return usage_error("database",
+				   "expected a FILE, or --back; its --as-of takes " MOMENT_FORMS);
+	if (!file && !request.back && isatty(0)) {
 		log_warnx("no FILE, and standard input is a terminal");
 		return EXIT_USAGE;
 	}
@@ -179,8 +185,7 @@ int cmd_database(int argc, char **argv)
 	if (name_of_database(CLIENT_SOCKET, site, name) < 0)
 		return EXIT_NO;
 	if (!dumps)
-		return load(site, name, options.arguments > 2 ? options.argument[2] : NULL,
-			    options.force);
+		return load(site, name, &options);
 	answer_is_whole();
-	return dump_print(name, CLIENT_SOCKET, 1) < 0;
+	return dump_print(&(struct database){.name = name, .socket = CLIENT_SOCKET}, 1) < 0;
 }

@@ -136,7 +136,8 @@ static int dump_one(const char *folder, const char *database)
 		log_warn("create %s", path);
 		return -1;
 	}
-	const int result = dump_write(database, CLIENT_SOCKET, "", fd);
+	const int result =
+		dump_write(&(struct database){.name = database, .socket = CLIENT_SOCKET}, "", fd);
 	close(fd);
 	if (result == 0)
 		say("dumped %s", database);

@@ -16,7 +16,7 @@
 
 #define STALL_MS	 (5 * 60 * 1000)
 #define LOOK_MS		 50
-#define BROKEN_VIEWS_MAX 200
+#define BROKEN_VIEWS_MAX 5000 /* as many options always fit a command line */
 #define OPTION_BYTES	 300
 #define OPTIONS_MAX	 16
 
@@ -26,29 +26,45 @@
 	"TABLE_TYPE = 'VIEW' EXCEPT SELECT HEX(TABLE_NAME) FROM information_schema.COLUMNS WHERE " \
 	"TABLE_SCHEMA = '%s' LIMIT %d;\nSELECT '';\n"
 
-struct broken_views {
+/*
+ * mariadb-dump fails on a history by transaction numbers. Before MariaDB 11.5 a present row ends in
+ * 2038, so a later server would load it as history.
+ */
+#define HISTORY                                                                                  \
+	"SELECT CASE WHEN COUNT(*) = 0 THEN 'none' WHEN VERSION() LIKE '10.%%' OR EXISTS ("      \
+	"SELECT 1 FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = '%s' AND "                \
+	"GENERATION_EXPRESSION = 'ROW START' AND DATA_TYPE = 'bigint') THEN 'omit' ELSE 'dump' " \
+	"END FROM information_schema.TABLES WHERE TABLE_SCHEMA = '%s' AND "                      \
+	"TABLE_TYPE = 'SYSTEM VERSIONED';\n"
+
+struct dump_plan {
+	char history[8];			     /* the response to HISTORY */
 	char option[BROKEN_VIEWS_MAX][OPTION_BYTES]; /* --ignore-table=DATABASE.VIEW */
 	size_t count;
 };
 
-static int find_broken_views(const char *database, const char *socket, struct broken_views *views)
+static int make_plan(const struct database *database, struct dump_plan *plan)
 {
 	struct client client;
 	char line[2 * OPTION_BYTES];
 	int answered;
 
-	if (client_open(&client, socket) < 0)
+	if (client_open_for(&client, database) < 0)
 		return -1;
-	fprintf(client.to, BROKEN_VIEWS, database, database, BROKEN_VIEWS_MAX);
-	views->count = 0;
+	fprintf(client.to, BROKEN_VIEWS, database->name, database->name, BROKEN_VIEWS_MAX);
+	fprintf(client.to, HISTORY, database->name, database->name);
+	plan->count = 0;
 	while ((answered = client_answer(&client, line, sizeof(line), -1, STALL_MS)) > 0 && *line &&
-	       views->count < BROKEN_VIEWS_MAX) {
+	       plan->count < BROKEN_VIEWS_MAX) {
 		char name[200] = "";
 		sodium_hex2bin((unsigned char *)name, sizeof(name) - 1, line, strlen(line), NULL,
 			       NULL, NULL);
-		snprintf(views->option[views->count++], OPTION_BYTES, "--ignore-table=%s.%s",
-			 database, name);
+		snprintf(plan->option[plan->count++], OPTION_BYTES, "--ignore-table=%s.%s",
+			 database->name, name);
 	}
+	if (answered > 0)
+		answered =
+			client_answer(&client, plan->history, sizeof(plan->history), -1, STALL_MS);
 	if (answered == 0) {
 		log_warnx("the server has not listed the views for %d minutes", STALL_MS / 60000);
 		kill(client.pid, SIGKILL);
@@ -57,30 +73,42 @@ static int find_broken_views(const char *database, const char *socket, struct br
 	return answered > 0 ? 0 : -1;
 }
 
-static void report_broken_views(struct broken_views *views)
+static void report_omissions(struct dump_plan *plan)
 {
-	for (size_t i = 0; i < views->count; i++)
+	for (size_t i = 0; i < plan->count; i++)
 		log_warnx("the view %s is broken, and is not in the dump",
-			  client_printable(strchr(views->option[i], '=') + 1));
+			  client_printable(strchr(plan->option[i], '=') + 1));
+	if (strcmp(plan->history, "omit") == 0)
+		log_warnx("the history of system-versioned tables is not in the dump: that needs "
+			  "MariaDB 11.8, and no table that is versioned by transaction");
 }
 
 /* Without --hex-blob: it doubles a row, and the server would refuse to load one of 33 MB. */
-static pid_t start_dump(const char *database, const char *socket, struct broken_views *views,
-			int out)
+static pid_t start_dump(const struct database *database, struct dump_plan *plan, int out)
 {
-	char place[OPTION_BYTES];
-	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP, CLIENT_OPTIONS, place,
-								"--user=root", DUMP_OPTIONS};
+	const char *host = database->host;
+	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP,
+								CLIENT_OPTIONS,
+								host ? "--host" : "--socket",
+								host ? host : database->socket,
+								"--user",
+								host ? database->name : "root",
+								"--single-transaction",
+								"--quick",
+								"--routines",
+								"--events",
+								"--max-allowed-packet=256M"};
 	size_t count = 0;
 
-	if (find_broken_views(database, socket, views) < 0)
+	if (make_plan(database, plan) < 0)
 		return -1;
-	snprintf(place, sizeof(place), "--socket=%s", socket);
 	while (argument[count])
 		count++;
-	for (size_t i = 0; i < views->count; i++)
-		argument[count++] = views->option[i];
-	argument[count] = database;
+	for (size_t i = 0; i < plan->count; i++)
+		argument[count++] = plan->option[i];
+	if (strcmp(plan->history, "dump") == 0)
+		argument[count++] = "--dump-history";
+	argument[count] = database->name;
 	const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	const pid_t writer = client_run(null, out, argument);
 	if (writer < 0)
@@ -89,13 +117,13 @@ static pid_t start_dump(const char *database, const char *socket, struct broken_
 	return writer;
 }
 
-int dump_print(const char *database, const char *socket, int fd)
+int dump_print(const struct database *database, int fd)
 {
-	static struct broken_views views;
+	static struct dump_plan plan;
 
-	if (!client_ended_well(start_dump(database, socket, &views, fd)))
+	if (!client_ended_well(start_dump(database, &plan, fd)))
 		return -1;
-	report_broken_views(&views);
+	report_omissions(&plan);
 	return 0;
 }
 
@@ -126,11 +154,11 @@ static bool await_writer(pid_t writer, int fd)
 	return status == 0;
 }
 
-int dump_write(const char *database, const char *socket, const char *preamble, int fd)
+int dump_write(const struct database *database, const char *preamble, int fd)
 {
 	/* A small change of the data is then a small change for restic and rsync. */
 	static const char *const gzip[] = {CLIENT_GZIP, "-c", "--rsyncable", NULL};
-	static struct broken_views views;
+	static struct dump_plan plan;
 	int between[2];
 
 	if (pipe2(between, O_CLOEXEC) < 0) {
@@ -140,7 +168,7 @@ int dump_write(const char *database, const char *socket, const char *preamble, i
 	dprintf(between[1], "%s", preamble); /* it fits the pipe */
 	const pid_t packer = client_run(between[0], fd, gzip);
 	close(between[0]);
-	const pid_t writer = start_dump(database, socket, &views, between[1]);
+	const pid_t writer = start_dump(database, &plan, between[1]);
 	close(between[1]);
 	const bool written = writer > 0 && await_writer(writer, fd);
 	if (!client_ended_well(packer) || !written)
@@ -149,6 +177,6 @@ int dump_write(const char *database, const char *socket, const char *preamble, i
 		log_warn("write the dump");
 		return -1;
 	}
-	report_broken_views(&views);
+	report_omissions(&plan);
 	return 0;
 }

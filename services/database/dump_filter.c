@@ -7,6 +7,8 @@
 #include "src/base/log.h"
 
 #define CREATED_BYTES_MAX (1 << 20)
+#define INSERT_TIMES	  8    /* the server's limit: the largest row that is dumped, all escaped */
+#define LONG_STRING_SHARE 2048 /* of the server's limit; a table has at most 1,017 columns */
 
 #define PLAIN_NAME "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
@@ -83,6 +85,38 @@ static bool is_created(const struct dump_filter *filter, const char *name)
 	memcpy(framed + 1, name, strlen(name) + 1);
 	return filter->created &&
 	       memmem(filter->created, filter->created_bytes, framed, strlen(name) + 2);
+}
+
+static bool is_copy_mark(const struct sql_reader *sql)
+{
+	return sql->length - sql->first.at >= strlen(DUMP_COPY_MARK) &&
+	       memcmp(sql->text + sql->first.at, DUMP_COPY_MARK, strlen(DUMP_COPY_MARK)) == 0;
+}
+
+static bool is_too_long(const struct dump_filter *filter, const struct sql_reader *sql)
+{
+	return sql->length - sql->first.at >= filter->statement_limit;
+}
+
+/* A whole value of a row, in a statement that must become shorter. */
+static bool is_sent_before(const struct dump_filter *filter, struct sql_reader *sql,
+			   struct sql_token token)
+{
+	return is_too_long(filter, sql) && sql_is(sql, sql->first, "insert replace") &&
+	       token.kind == SQL_STRING && sql->text[token.at] == '\'' &&
+	       token.end - token.at > filter->statement_limit / LONG_STRING_SHARE &&
+	       strchr("(,", sql->text[token.at - 1]);
+}
+
+static size_t shortened_bytes(const struct dump_filter *filter, struct sql_reader *sql)
+{
+	size_t bytes = sql->length - sql->first.at;
+
+	for (struct sql_token token = sql->first; token.kind != SQL_END;
+	     token = sql_next(sql, token))
+		if (is_sent_before(filter, sql, token))
+			bytes -= token.end - token.at;
+	return bytes;
 }
 
 /* ---- The first pass ---- */
@@ -186,6 +220,7 @@ static void note_created(struct dump_filter *filter, struct sql_reader *sql)
 
 	if (sql_name(sql, member(sql, token), name) || sql_name(sql, token, name))
 		add_created(filter, name);
+	filter->has_sequence |= sql_is(sql, object, "sequence");
 	if (!sql_is(sql, object, "view"))
 		return;
 	for (; !filter->old[0] && token.kind != SQL_END; token = after(sql, token, "(")) {
@@ -201,6 +236,11 @@ static void note_created(struct dump_filter *filter, struct sql_reader *sql)
 static bool note_statement(struct dump_filter *filter, struct sql_reader *sql)
 {
 	filter->has_statement |= sql->first.kind != SQL_END;
+	filter->is_copy |= !filter->created && is_copy_mark(sql);
+	if (is_too_long(filter, sql) && shortened_bytes(filter, sql) >= filter->statement_limit) {
+		log_warnx("line %lu: " SQL_TOO_LONG, sql->line);
+		return false;
+	}
 	note_frame(filter, sql);
 	if (sql_is(sql, sql->first, "create"))
 		note_created(filter, sql);
@@ -223,12 +263,13 @@ static int read_statement(struct sql_reader *sql)
 	    find(sql, sql->first, "sql_mode").kind != SQL_END)
 		sql->raw_strings = memmem(sql->text + sql->first.at, sql->length - sql->first.at,
 					  mode, strlen(mode)) != NULL;
+	sql->own_dump |= sql->text && is_copy_mark(sql);
 	return sql_read(sql);
 }
 
 int dump_filter_check(struct dump_filter *filter, FILE *from)
 {
-	struct sql_reader sql = {.from = from, .limit = filter->statement_limit};
+	struct sql_reader sql = {.from = from, .limit = INSERT_TIMES * filter->statement_limit};
 	int more;
 
 	while ((more = read_statement(&sql)) > 0 && note_statement(filter, &sql))
@@ -249,7 +290,8 @@ int dump_filter_check(struct dump_filter *filter, FILE *from)
 struct output {
 	struct sql_reader *sql;
 	FILE *to;
-	size_t done; /* of the statement's text */
+	size_t done;	/* of the statement's text */
+	size_t strings; /* that have become variables */
 };
 
 static void copy_until(struct output *out, size_t end)
@@ -316,6 +358,42 @@ static bool is_old_database(const struct dump_filter *filter, struct sql_reader 
 	return is_created(filter, filter->old) ? expected && known : expected || known;
 }
 
+/* Builds the string in a variable. A piece ends neither in an escape nor in a character. */
+static void send_string(struct output *out, struct sql_token token, size_t piece_bytes)
+{
+	const struct sql_reader *sql = out->sql;
+	const size_t number = ++out->strings;
+
+	fprintf(out->to, "SET @long%zu = ''%s", number, sql->delimiter);
+	for (size_t at = token.at + 1, end = at; at < token.end - 1; at = end) {
+		while (end < token.end - 1 &&
+		       end - at <= piece_bytes + ((sql->text[end] & 0xc0) == 0x80 ? 3 : 0)) {
+			const char c = sql->text[end++];
+			end += c == '\'' || (c == '\\' && !sql->raw_strings);
+		}
+		fprintf(out->to, "SET @long%zu = CONCAT(@long%zu, '", number, number);
+		fwrite(sql->text + at, 1, end - at, out->to);
+		fprintf(out->to, "')%s", sql->delimiter);
+	}
+	/* CONCAT only warns if its result is too long. */
+	fprintf(out->to,
+		"EXECUTE IMMEDIATE IF(@long%zu IS NULL, 'SIGNAL SQLSTATE ''22001'' SET "
+		"MESSAGE_TEXT = ''a value is longer than max-allowed-packet''', 'DO 0')%s",
+		number, sql->delimiter);
+}
+
+static void send_long_strings(const struct dump_filter *filter, struct output *out)
+{
+	struct sql_reader *sql = out->sql;
+
+	copy_until(out, sql->first.at);
+	for (struct sql_token token = sql->first; token.kind != SQL_END;
+	     token = sql_next(sql, token))
+		if (is_sent_before(filter, sql, token))
+			send_string(out, token, filter->statement_limit / 8);
+	out->strings = 0;
+}
+
 static void adapt_names(const struct dump_filter *filter, struct output *out,
 			struct sql_token token)
 {
@@ -324,6 +402,12 @@ static void adapt_names(const struct dump_filter *filter, struct output *out,
 	char name[SQL_NAME_BYTES];
 
 	for (; token.kind != SQL_END; before = token, token = after(sql, token, "( =")) {
+		if (is_sent_before(filter, sql, token)) {
+			copy_until(out, token.at);
+			fprintf(out->to, "@long%zu", ++out->strings);
+			out->done = token.end;
+			continue;
+		}
 		const bool is_value = token.kind == SQL_STRING &&
 				      !sql_is(sql, before, "collate collation_connection");
 		if (is_value || !sql_name(sql, token, name))
@@ -358,14 +442,78 @@ static void adapt_database(struct output *out, struct sql_token token)
 	replace(out, sql->first.at, sql->length, text);
 }
 
+/* mariadb-dump puts a trigger or event into versioned comments, which its own comments break. */
+static void unwrap_program(struct sql_reader *sql)
+{
+	const size_t object = find(sql, sql->first, OBJECTS " package").at;
+	size_t end = sql->length - strlen(SQL_PROGRAM_END);
+	bool wrapped = false;
+
+	for (struct sql_token token = sql_token(sql, 0); token.at < object;
+	     token = sql_token(sql, token.end)) {
+		wrapped |= token.kind == SQL_MARK;
+		if (token.kind == SQL_MARK)
+			memset(sql->text + token.at, ' ', token.end - token.at);
+	}
+	end -= sql->text[end - 1] == ' ';
+	if (wrapped && memcmp(sql->text + end - 2, "*/", 2) == 0)
+		memset(sql->text + end - 2, ' ', 2);
+}
+
+/* In hexadecimal, so that the client neither splits it nor removes its comments. */
+static void send_program(const struct dump_filter *filter, struct output *out)
+{
+	struct sql_reader *sql = out->sql;
+	char *text = NULL;
+	size_t bytes = 0;
+	struct output plain = {
+		.sql = sql, .to = open_memstream(&text, &bytes), .done = sql->first.at};
+
+	if (!plain.to)
+		fatal("adapt a program");
+	unwrap_program(sql);
+	adapt_names(filter, &plain, remove_definer(&plain));
+	copy_until(&plain, sql->length - strlen(SQL_PROGRAM_END));
+	if (fclose(plain.to) != 0)
+		fatal("adapt a program");
+	copy_until(out, sql->first.at);
+	fputs("EXECUTE IMMEDIATE X'", out->to);
+	for (size_t i = 0; i < bytes; i++)
+		fprintf(out->to, "%02x", (unsigned char)text[i]);
+	replace(out, sql->first.at, sql->length, "'" SQL_PROGRAM_END);
+	free(text);
+}
+
+/* mariadb-dump changes the delimiter for each program except a view. */
+static bool is_in_part(struct sql_reader *sql, enum dump_part part)
+{
+	if (part == DUMP_ALL || database_clause(sql).kind != SQL_END)
+		return true;
+	if (is_copy_mark(sql))
+		return part == DUMP_TABLES;
+	if (strcmp(sql->delimiter, ";") != 0)
+		return part == DUMP_PROGRAMS && sql_is(sql, sql->first, "create set");
+	if (sql_is(sql, sql->first, "create drop") &&
+	    !sql_is(sql, find(sql, sql->first, OBJECTS), "table sequence"))
+		return part == DUMP_PROGRAMS;
+	return part == DUMP_TABLES || sql_is(sql, sql->first, "set");
+}
+
 static void adapt_statement(const struct dump_filter *filter, struct sql_reader *sql, FILE *to)
 {
-	struct output out = {sql, to, 0};
+	struct output out = {.sql = sql, .to = to};
+	/* A dump locks a table, but not the sequence of its DEFAULT; then no row can be inserted. */
+	const bool is_harmful = filter->has_sequence && sql_is(sql, sql->first, "lock");
+	const bool is_wanted = !is_harmful && !is_left_out(sql) && is_in_part(sql, filter->part);
 
+	if (is_wanted && is_too_long(filter, sql))
+		send_long_strings(filter, &out);
 	if (sql->first.kind == SQL_END || sql_is(sql, sql->first, "delimiter"))
 		copy_until(&out, sql->length);
-	else if (is_left_out(sql))
+	else if (!is_wanted)
 		replace(&out, 0, sql->length, "");
+	else if (sql->is_program)
+		send_program(filter, &out);
 	else if (database_clause(sql).kind != SQL_END)
 		adapt_database(&out, database_clause(sql));
 	else if (sql_is(sql, sql->first, "create alter"))
@@ -377,13 +525,35 @@ static void adapt_statement(const struct dump_filter *filter, struct sql_reader 
 
 int dump_filter_copy(struct dump_filter *filter, FILE *from, FILE *to)
 {
-	struct sql_reader sql = {.from = from, .limit = filter->statement_limit};
+	struct sql_reader sql = {.from = from, .limit = INSERT_TIMES * filter->statement_limit};
 	int more;
 
 	while ((more = read_statement(&sql)) > 0 && !ferror(to))
 		adapt_statement(filter, &sql, to);
 	sql_reader_free(&sql);
 	return more == 0 && fflush(to) == 0 ? 0 : -1;
+}
+
+int dump_filter_programs(const struct dump_filter *filter, FILE *from, void *owner,
+			 void (*each)(void *owner, unsigned long line, const char *title))
+{
+	struct sql_reader sql = {.from = from, .limit = INSERT_TIMES * filter->statement_limit};
+	char kind[SQL_NAME_BYTES], name[SQL_NAME_BYTES], title[2 * SQL_NAME_BYTES];
+	int more = 0;
+
+	while ((more = read_statement(&sql)) > 0) {
+		if (!sql_is(&sql, sql.first, "create") || !is_in_part(&sql, DUMP_PROGRAMS))
+			continue;
+		const struct sql_token object = find(&sql, sql.first, OBJECTS " package");
+		const struct sql_token token = after(&sql, object, "body if not exists");
+		sql_name(&sql, object, kind);
+		if (!sql_name(&sql, member(&sql, token), name))
+			sql_name(&sql, token, name);
+		snprintf(title, sizeof(title), "%s %s", kind, name);
+		each(owner, sql.line, title);
+	}
+	sql_reader_free(&sql);
+	return more;
 }
 
 void dump_filter_free(struct dump_filter *filter)

@@ -5,25 +5,34 @@
  *  - MySQL 8's collations (utf8mb4_0900_ai_ci) get MariaDB's names;
  *  - DEFINER clauses are removed, so views, triggers and routines belong to the site's user;
  *  - the old database's name means the site's database, which is never dropped;
- *  - replication settings, which only an administrator may make, are left out.
+ *  - replication settings, which only an administrator may make, are left out;
+ *  - the strings of an INSERT that is too long for the server are sent before it, in pieces.
  *
- * Strings are never changed. Lines keep their numbers, since the client's messages name them.
+ * Values are never changed. Lines keep their numbers, since the client's messages name them.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_FILTER_H
 #define SUPERVISOR_SERVICES_DATABASE_DUMP_FILTER_H
 
 #include "services/database/dump_reader.h"
 
+/* A copy (copy.h) has this statement before its dump. */
+#define DUMP_COPY_MARK \
+	"BEGIN NOT ATOMIC FOR o IN (\nSELECT IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')"
+
+/* Programs are triggers, views, routines and events. Only a copy can be split. */
+enum dump_part { DUMP_ALL, DUMP_TABLES, DUMP_PROGRAMS };
+
 /* Set the first two members, and all else to zero. */
 struct dump_filter {
 	const char *database;	/* the site's */
 	size_t statement_limit; /* bytes */
+	enum dump_part part;	/* what dump_filter_copy() writes */
 
 	char old[SQL_NAME_BYTES]; /* the dump's database; "": unknown */
 	bool used;		  /* `old` is from a USE statement */
 	char *created;		  /* names that the dump creates, each between two NULs */
 	size_t created_bytes;
-	bool has_statement, php_my_admin;
+	bool has_statement, php_my_admin, is_copy, has_sequence;
 	const char *missing; /* the end that the dump's beginning has announced */
 };
 
@@ -33,6 +42,9 @@ int dump_filter_check(struct dump_filter *filter, FILE *from);
 /* Reads the checked input again and writes the adapted SQL. -1 with a message printed, or without
  * one if `to` cannot be written. */
 int dump_filter_copy(struct dump_filter *filter, FILE *from, FILE *to);
+/* Reads the checked input again, and calls `each` for the line, kind and name of each program. */
+int dump_filter_programs(const struct dump_filter *filter, FILE *from, void *owner,
+			 void (*each)(void *owner, unsigned long line, const char *title));
 void dump_filter_free(struct dump_filter *filter);
 
 #endif

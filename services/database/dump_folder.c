@@ -114,7 +114,8 @@ static int add(int folder, uid_t user, const char *database, const char *socket,
 	bool good = fd >= 0 && fchown(fd, user, user) == 0;
 	if (!good)
 		log_warn("create " DUMP_FOLDER "/" DRAFT);
-	good = good && dump_write(database, socket, "", fd) == 0;
+	good = good &&
+	       dump_write(&(struct database){.name = database, .socket = socket}, "", fd) == 0;
 	if (good && (renameat(folder, DRAFT, folder, name) < 0 || fsync(folder) < 0)) {
 		log_warn("rename " DUMP_FOLDER "/" DRAFT " to %s", name);
 		good = false;

@@ -26,6 +26,8 @@ static unsigned long line_at(const struct sql_reader *reader, size_t at)
 
 static void fail(struct sql_reader *reader, size_t at, const char *why)
 {
+	if (reader->is_program)
+		return;
 	if (!reader->failed)
 		log_warnx("line %lu: %s", line_at(reader, at), why);
 	reader->failed = true;
@@ -37,7 +39,7 @@ static bool read_more(struct sql_reader *reader)
 		return false;
 	if (reader->filled > reader->limit) {
 		fail(reader, reader->first.at < reader->filled ? reader->first.at : 0,
-		     "found a statement that is longer than the server's max-allowed-packet");
+		     SQL_TOO_LONG);
 		return false;
 	}
 	if (reader->text != reader->buffer)
@@ -63,6 +65,8 @@ static bool read_more(struct sql_reader *reader)
 /* The byte at an offset, or EOF. */
 static inline int peek(struct sql_reader *reader, size_t at)
 {
+	if (reader->is_program && at >= reader->length - strlen(SQL_PROGRAM_END))
+		return EOF;
 	while (at >= reader->filled)
 		if (!read_more(reader))
 			return EOF;
@@ -247,6 +251,22 @@ static size_t end_of_statement(struct sql_reader *reader)
 	return token.end;
 }
 
+/* Its text is as the site wrote it, in any sql_mode. So only what follows it shows its end. */
+static size_t end_of_program(struct sql_reader *reader)
+{
+	size_t at = reader->first.end;
+
+	for (; peek(reader, at) != EOF; at++) {
+		if (has(reader, at, SQL_PROGRAM_END "\nDELIMITER ;\n/*!50003 SET ") ||
+		    has(reader, at, SQL_PROGRAM_END "\n/*!50003 SET ")) {
+			reader->is_program = true;
+			return at + strlen(SQL_PROGRAM_END);
+		}
+	}
+	fail(reader, reader->first.at, "the file is cut off: this program has no end");
+	return at;
+}
+
 int sql_read(struct sql_reader *reader)
 {
 	if (!reader->delimiter[0]) {
@@ -258,13 +278,19 @@ int sql_read(struct sql_reader *reader)
 		reader->text += reader->length;
 		reader->filled -= reader->length;
 	}
+	reader->is_program = false;
 	reader->length = reader->first.at = SIZE_MAX;
 	reader->first = sql_next(reader, (struct sql_token){0});
 	reader->line = line_at(reader, reader->first.at);
 	if (sql_is(reader, reader->first, REFUSED_COMMANDS))
 		fail(reader, reader->first.at, "found a command of the client, expected SQL");
-	reader->length = sql_is(reader, reader->first, "delimiter") ? set_delimiter(reader)
-								    : end_of_statement(reader);
+	if (sql_is(reader, reader->first, "delimiter"))
+		reader->length = set_delimiter(reader);
+	else if (reader->own_dump && strcmp(reader->delimiter, SQL_PROGRAM_END) == 0 &&
+		 sql_is(reader, reader->first, "create"))
+		reader->length = end_of_program(reader);
+	else
+		reader->length = end_of_statement(reader);
 	return reader->failed ? -1 : reader->length > 0;
 }
 

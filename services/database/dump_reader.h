@@ -9,6 +9,10 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#define SQL_TOO_LONG "found a statement that is longer than the server's max-allowed-packet"
+
+#define SQL_PROGRAM_END ";;"
+
 enum sql_kind {
 	SQL_SPACE,
 	SQL_COMMENT,
@@ -29,12 +33,14 @@ struct sql_reader {
 	FILE *from;
 	size_t limit;	  /* bytes of one statement */
 	bool raw_strings; /* the caller has seen NO_BACKSLASH_ESCAPES */
+	bool own_dump;	  /* the caller knows that our mariadb-dump has written the rest */
 
 	/* The current statement, with the comments before it and its delimiter. No NUL ends it. */
 	char *text;
 	size_t length;
 	struct sql_token first; /* SQL_END: there are only comments */
 	unsigned long line;	/* of `first` */
+	bool is_program;	/* of an own dump; its tokens are a guess, and never an error */
 
 	char *buffer, delimiter[16];
 	size_t room, filled; /* `filled` counts from `text` */

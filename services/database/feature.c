@@ -163,6 +163,7 @@ static const struct verb verbs[] = {
 	{"database", cmd_database, "access SITE", "show a database's address and password"},
 	{"database", cmd_database, "dump SITE", "write a dump to standard output"},
 	{"database", cmd_database, "load SITE [FILE] [--force]", "load a dump into a database"},
+	{"database", cmd_database, "load SITE --back [--as-of=TIME] [--force]", "undo a load"},
 	{"database", cmd_database, "upgrade [--yes]", "upgrade to the image's newest MariaDB"},
 	{0},
 };

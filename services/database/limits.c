@@ -50,6 +50,11 @@ const char *limits_site_name(const struct watched_site *site)
 	return site->share ? site->share->name : site->name;
 }
 
+static bool is_suspended(const struct watched_site *site)
+{
+	return site->share && site->share->suspended;
+}
+
 static uint64_t size_of(const struct watched_site *site)
 {
 	return site->table_bytes + site->program_bytes;
@@ -102,7 +107,7 @@ static void charge_shared_files(struct server_view *view)
 static void judge_size(const struct server_view *view, struct watched_site *site)
 {
 	const uint64_t size = size_of(site);
-	uint64_t allowed = size_allowed(site);
+	uint64_t allowed = is_suspended(site) ? UINT64_MAX / 2 : size_allowed(site);
 
 	if (view->disk == DISK_WELL || site->size_before_low == 0)
 		site->size_before_low = size;
@@ -110,7 +115,10 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 		allowed = MIN(allowed, site->size_before_low + view->growth_when_low);
 	site->privileges = MAY_ALL;
 	if (size > allowed || view->disk == DISK_FULL)
-		site->privileges = size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER;
+		site->privileges =
+			size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER | MAY_EVENT;
+	if (is_suspended(site))
+		site->privileges &= ~(unsigned)MAY_EVENT;
 	if (site->ibtmp_bytes > temporary_allowed(site) || view->no_temporary_tables)
 		site->privileges &= ~(unsigned)MAY_TEMPORARY;
 }
@@ -176,6 +184,10 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		struct session *s = &view->session[i];
 		if (s->site != site)
 			continue;
+		if (is_suspended(site) && (!s->local || view->disk == DISK_WELL)) {
+			s->kill = !s->local;
+			continue;
+		}
 		const enum excess excess = judge_session(view, s, ++count);
 		s->kill = excess != EXCESSES;
 		if (s->kill)

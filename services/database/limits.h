@@ -8,6 +8,8 @@
  * 3. Temporary tables and undo records may take as much again as the size limit. Above that, and
  *    above the limits of memory and time, connections are killed.
  * 4. A site's running queries together have the scheduling weight of `cpus` threads.
+ * 5. A suspended site loses its sessions, and EVENT, without which the server runs none of its
+ *    events. Only an operator can write then, so only the disk limits its size.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H
@@ -26,7 +28,7 @@
 #define SESSIONS_MAX 4096		      /* running events do not count for max-connections */
 
 /* Groups of privileges that a site can lose. */
-enum { MAY_GROW = 1, MAY_ALTER = 2, MAY_TEMPORARY = 4, MAY_ALL = 7 };
+enum { MAY_GROW = 1, MAY_ALTER = 2, MAY_TEMPORARY = 4, MAY_EVENT = 8, MAY_ALL = 15 };
 
 /* Limits that a site reaches for a moment. */
 enum excess {

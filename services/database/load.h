@@ -1,30 +1,33 @@
 /*
- * Loads SQL into a site's database, in three steps:
+ * `database load`, in four steps. The first three change nothing.
  *
- *  1. The whole input is checked (dump_filter.h). A refusal changes nothing.
- *  2. The database is saved, as a file that restores it exactly when it is loaded.
- *  3. The `mariadb` client runs the statements as the site's user, up to the first error.
+ *  1. The whole input is checked (dump_filter.h).
+ *  2. A copy of the database and then the input are loaded into a scratch database (scratch.h).
+ *     Only root can make one, so an owner's load skips this step.
+ *  3. A new copy is made, and kept for a week (copy.h).
+ *  4. The input runs in the site's database (load_file.h).
  *
- * A failed load is not undone automatically: that would also undo what the site has written since
- * step 2. The message says how far the load got, and gives the command that goes back.
+ * A failure in step 4 is not undone automatically: that would also undo what the site has written
+ * since step 3. The command that goes back is printed before, because the node may die.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LOAD_H
 #define SUPERVISOR_SERVICES_DATABASE_LOAD_H
 
-#include <stdbool.h>
+#include <time.h>
+
+#include "services/database/client.h"
 
 struct load_request {
-	const char *socket, *site;
-	const char *host; /* in place of `socket`: the caller is the site, in its directory */
-	const char *database, *password; /* the user has the database's name */
-	const char *file;		 /* plain or gzip; NULL: standard input */
-	bool without_copy;		 /* skips step 2 */
-	bool only_check;		 /* ends after step 1 */
+	const char *site;
+	struct database database; /* with `host`, the working directory is the site's */
+	const char *file;	  /* plain or gzip; NULL: standard input */
+	time_t back;		  /* in place of `file`: the last copy up to this time */
+	bool force;		  /* skips step 2, and goes on if step 3 fails */
 };
 
+/* Sets `back` from the options. `as_of` may be NULL. False: they are not valid. */
+bool load_take_back(struct load_request *request, bool back, const char *as_of);
 /* -1 with a message printed that says what state the database is in. */
 int load_database(const struct load_request *request);
-/* Only step 2, into that file. Needs no password. -1 with a message printed. */
-int load_write_copy(const struct load_request *request, int fd);
 
 #endif

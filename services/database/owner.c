@@ -11,26 +11,35 @@
 
 int site_database_worker(int argc, char **argv)
 {
-	const struct load_request request = {.host = getenv("DB_HOST"),
-					     .site = getenv("HTTP_HOST"),
-					     .database = getenv("DB_NAME"),
-					     .password = getenv("DB_PASSWORD"),
-					     .without_copy = true};
+	struct load_request request = {.site = getenv("HTTP_HOST"),
+				       .database = {.name = getenv("DB_NAME"),
+						    .password = getenv("DB_PASSWORD"),
+						    .host = getenv("DB_HOST")}};
+	const struct database *database = &request.database;
+	const bool loads = argc >= 2 && strcmp(argv[1], "load") == 0;
+	bool valid = loads || (argc == 2 && strcmp(argv[1], "dump") == 0);
+	bool back = false;
+	const char *as_of = NULL;
 
-	if (argc != 2 || (strcmp(argv[1], "dump") != 0 && strcmp(argv[1], "load") != 0)) {
-		log_warnx("expected `database dump > FILE` or `database load < FILE`");
+	for (int i = 2; i < argc; i++) {
+		if (strcmp(argv[i], "--force") == 0)
+			request.force = true;
+		else if (strcmp(argv[i], "--back") == 0)
+			back = true;
+		else if (strncmp(argv[i], "--as-of=", strlen("--as-of=")) == 0)
+			as_of = argv[i] + strlen("--as-of=");
+		else
+			valid = false;
+	}
+	if (!valid || !load_take_back(&request, back, as_of)) {
+		log_warnx("expected `database dump > FILE`, `database load [--force] < FILE` or "
+			  "`database load --back [--as-of=TIME]`");
 		return 2;
 	}
-	if (!request.host || !request.site || !request.database || !request.password) {
+	if (!request.site || !database->host || !database->name || !database->password) {
 		log_warnx("this site has no database");
 		return 1;
 	}
-	setenv("MYSQL_PWD", request.password, 1);
-	if (strcmp(argv[1], "load") == 0)
-		return load_database(&request) < 0;
-	const char *const argument[] = {CLIENT_DUMP,	  CLIENT_OPTIONS,   DUMP_OPTIONS,
-					"--host",	  request.host,	    "--user",
-					request.database, request.database, NULL};
-	execv(CLIENT_DUMP, (char *const *)(uintptr_t)argument);
-	fatal("run " CLIENT_DUMP);
+	setenv("MYSQL_PWD", database->password, 1);
+	return (loads ? load_database(&request) : dump_print(database, STDOUT_FILENO)) < 0;
 }

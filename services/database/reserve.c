@@ -39,6 +39,13 @@ static bool measure(const char *directory, struct room *room)
 	return true;
 }
 
+bool reserve_is_near(const char *directory)
+{
+	struct room room;
+
+	return !measure(directory, &room) || room.free < room.wanted + room.wanted / 2;
+}
+
 static void spend(struct room *room, uint64_t bytes)
 {
 	bytes = MIN(bytes, room->reserved);

@@ -15,4 +15,7 @@ void reserve_open_for_start(const char *directory);
  * the disk. */
 void reserve_keep(const char *directory, struct server_view *view);
 
+/* Whether the disk is about to be low. */
+bool reserve_is_near(const char *directory);
+
 #endif

@@ -13,7 +13,8 @@
 /* Each line begins with its kind, or with the number of a session. */
 #define ACCOUNTS                                                                                \
 	"SELECT 'account', User, Insert_priv = 'Y', Alter_priv = 'Y', Create_tmp_table_priv = " \
-	"'Y', COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "      \
+	"'Y', Event_priv = 'Y', "                                                               \
+	"COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "           \
 	"mysql.global_priv USING (Host, User) WHERE Host = '%' AND REPLACE(Db, '\\\\', '') = "  \
 	"User//\n"                                                                              \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
@@ -61,14 +62,15 @@ static struct watched_site *site_of_account(struct server_view *view, const char
 static void read_account(struct server_view *view, const char *line, bool found[])
 {
 	char name[LINE_BYTES];
-	unsigned grow, alter, temporary, count;
+	unsigned grow, alter, temporary, event, count;
 	uint64_t bytes;
 	struct watched_site *site;
 
-	if (sscanf(line, "account %255s %u %u %u %u", name, &grow, &alter, &temporary, &count) ==
-		    5 &&
+	if (sscanf(line, "account %255s %u %u %u %u %u", name, &grow, &alter, &temporary, &event,
+		   &count) == 6 &&
 	    (site = site_of_account(view, name))) {
-		site->granted = grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY;
+		site->granted = grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY |
+				event * MAY_EVENT;
 		site->granted_connections = count;
 		found[site - view->site] = true;
 	} else if (sscanf(line, "programs %255s %" SCNu64 " %u", name, &bytes, &count) == 3 &&

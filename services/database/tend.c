@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "services/database/client.h"
+#include "services/database/copy.h"
 #include "services/database/dump.h"
 #include "services/database/dump_nightly.h"
 #include "services/database/name.h"
@@ -109,7 +110,7 @@ static bool publish_names(const char *data, const struct site_accounts *accounts
 }
 
 /* Looks once a day. A node has no shell with which the operator could remove them. */
-static void expire_upgrade_dumps(const char *data)
+static void expire_dumps(const char *data)
 {
 	static time_t next;
 	const time_t now = time(NULL);
@@ -120,6 +121,8 @@ static void expire_upgrade_dumps(const char *data)
 	if (now < next)
 		return;
 	next = now + DAY_S;
+	snprintf(pattern, sizeof(pattern), "%s/" COPY_FOLDER, data);
+	copy_remove(pattern, "*", now - COPY_KEPT_S);
 	snprintf(pattern, sizeof(pattern), "%s" UPGRADE_DUMPS "*", data);
 	if (glob(pattern, 0, NULL, &found) != 0)
 		return;
@@ -153,7 +156,7 @@ static int follow(struct client *client, const char *socket, const char *data,
 		snprintf(alarm, sizeof(alarm), "%s", text);
 		publish_names(data, accounts);
 		if (answers && upgrade != UPGRADE_UNFINISHED)
-			expire_upgrade_dumps(data);
+			expire_dumps(data);
 		if (nightly_run(&nightly, signals, LOOK_MS))
 			break;
 	}

@@ -36,7 +36,8 @@ static const struct {
 	const char *privileges;
 } groups[] = {
 	{MAY_GROW, "INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE"},
-	{MAY_ALTER, "ALTER, TRIGGER, EVENT"},
+	{MAY_ALTER, "ALTER, TRIGGER"},
+	{MAY_EVENT, "EVENT"},
 	{MAY_TEMPORARY, "CREATE TEMPORARY TABLES"},
 };
 
@@ -63,7 +64,7 @@ static void set_privileges(FILE *to, struct watched_site *site)
 		if (may == ((site->granted & groups[i].group) != 0))
 			continue;
 		fprintf(to, "%s %s ON ", may ? "GRANT" : "REVOKE", groups[i].privileges);
-		accounts_print_scope(to, site->name);
+		fputs(accounts_scope(site->name).text, to);
 		fprintf(to, " %s '%s'//\n", may ? "TO" : "FROM", site->name);
 	}
 	/* An open connection keeps the privileges that it had. */

@@ -90,40 +90,6 @@ def test_a_wrong_restore_changes_nothing(h):
     (h.data / A / "up").unlink()
 
 
-@pytest.mark.parametrize("lost", ["client", "node"])
-def test_a_restore_that_is_interrupted_with_half_a_database_changes_nothing(h, lost):
-    h.vandalise()
-    before, node = h.state(), h.active()
-    with h.open_transaction(), subprocess.Popen(h.inside(node, "/init", "restore", A, "--as-of", h.time, "--yes"), start_new_session=True) as command:
-        wait_for("the load", lambda: h.sql("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%metadata lock' AND INFO LIKE 'DROP%'"))
-        h.sql("DROP TABLE IF EXISTS a_example.evil")  # if the load has not come to it yet
-        assert h.get(A)[0] == 503 and h.get(B) == (200, "neighbour")
-        h.kill(node) if lost == "node" else os.killpg(command.pid, 9)
-    h.serves("hacked")
-    assert h.state() == before
-    if lost == "node":
-        h.start(node)
-        h.wait_ready()
-
-
-def test_a_restore_that_fails_with_half_the_files_changes_nothing(h):
-    before, folder = h.state(), h.data / ".restore" / A
-    for stuck in (h.data / A / "private", folder / "next/files/private"):
-        with h.open_transaction():
-            command = subprocess.Popen(h.inside(h.active(), "/init", "restore", A, "--as-of", h.time, "--yes"), stderr=subprocess.PIPE, text=True)
-            wait_for("the changeover", (folder / "old/database.sql.gz").exists)
-            # A mount point cannot be renamed.
-            service = h.nodes[h.active()].supervised
-            enter = ["nsenter", "-m", "-p", "-t", str(service.outside(service.status("backup")["pid"]))]
-            path = f"/data/{stuck.relative_to(h.data)}"
-            subprocess.run([*enter, "mount", "--bind", path, path], check=True)
-        assert "move the files" in command.communicate()[1]
-        subprocess.run([*enter, "umount", path], check=True)
-        h.serves("hacked")
-        assert h.state() == before
-        wait_for("the end of the recovery", lambda: not (folder / "old").exists())
-
-
 def test_a_link_swapped_in_during_a_backup_leads_to_no_other_site(h):
     """restic reads the large file after it has listed the directory, and then opens d/secret by its path."""
     h.put(A, {"d/secret": "own", "d/large": ""})

@@ -12,7 +12,7 @@ import subprocess
 import pytest
 
 from supervised import BINARY, wait_for
-from test_database import SITES, SOCKET, Databases, pytestmark  # noqa: F401
+from test_database import SITES, SOCKET, Databases, password, pytestmark  # noqa: F401
 
 A, B = SITES
 NAMES = {A: "a_example", B: "b_example"}
@@ -64,7 +64,9 @@ def load(server, sql, *words):
     agent = ["unshare", "--net", "setpriv", "--bounding-set=-all,+kill,+dac_read_search"]
     done = subprocess.run([*inside(server), *agent, BINARY, "database", "load", A, *words], env=server.environment,
                           capture_output=True, input=sql.encode() if isinstance(sql, str) else sql, timeout=120, check=False)
-    return done.returncode, done.stdout.decode(), done.stderr.decode()
+    said = done.stderr.decode()
+    server.way_back = re.findall(r"--back|--as-of=\S+", said)
+    return done.returncode, done.stdout.decode(), re.sub(".*to return to the state.*\n", "", said)
 
 
 def content(server, database=NAMES[A]):
@@ -147,13 +149,125 @@ def test_a_failed_load_says_how_far_it_got_and_how_to_go_back(empty):
     empty.ask(A, "CREATE TABLE t (a INT PRIMARY KEY); CREATE TABLE child (a INT REFERENCES t (a)); INSERT INTO t VALUES (1);"
                  "INSERT INTO child VALUES (1); CREATE VIEW v AS SELECT a FROM t; CREATE PROCEDURE p() SELECT 1")
     before = content(empty)
-    code, _, said = load(empty, "DROP TABLE child; ALTER DATABASE CHARACTER SET latin1;\nCREATE TABLE `n``ew` (a INT); CREATE SEQUENCE s;\n"
-                                "CREATE FUNCTION f() RETURNS INT RETURN 1;\nNONSENSE;\nDROP TABLE t;\n")
+    wrong = ("DROP TABLE child; ALTER DATABASE CHARACTER SET latin1;\nCREATE TABLE `n``ew` (a INT); CREATE SEQUENCE s;\n"
+             "CREATE FUNCTION f() RETURNS INT RETURN 1;\nNONSENSE;\nDROP TABLE t;\n")
+    code, _, said = load(empty, wrong)
+    assert code == 1 and "at line 4" in said and "is as it was" in said and content(empty) == before
+    code, _, said = load(empty, wrong, "--force")
     assert code == 1 and "the statements before line 4 have run" in said and empty.ask(A, "SELECT a FROM t") == "1"
-    copy = re.search(f"supervisor database load {A} (.*)", said)[1]
-    assert load(empty, "", copy) == (0, "", "")
+    assert load(empty, "", *empty.way_back) == (0, "", "")
     assert content(empty) == before and empty.ask(A, "SELECT @@character_set_database") == "utf8mb4"
-    assert os.listdir(os.path.dirname(copy)) == [os.path.basename(copy)]
+    assert not scratch(empty)
+
+
+def scratch(server):
+    return as_root(server, "SHOW DATABASES LIKE '%scratch%'; SELECT User FROM mysql.global_priv WHERE User LIKE '%scratch%'")
+
+
+def as_page(server, *statements):
+    done = server.run(*server.client(A), "--comments", "--delimiter=@@@", input="\n@@@\n".join(statements))
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_each_of_two_wrong_loads_can_be_undone(empty):
+    """A load that succeeded removed its copy, even if it was the wrong file."""
+    empty.ask(A, "CREATE TABLE t SELECT 1 AS a")
+    assert load(empty, "UPDATE a_example.t SET a = a + 1")[0] == 0
+    first = empty.way_back
+    assert load(empty, "DROP TABLE t")[0] == 0
+    assert load(empty, "", "--back")[0] == 0 and empty.ask(A, "SELECT a FROM t") == "2"
+    assert load(empty, "", *first)[0] == 0 and empty.ask(A, "SELECT a FROM t") == "1"
+    assert "found no copy" in load(empty, "", "--back", "--as-of=2001-01-01")[2]
+    assert load(empty, "", "--as-of=1h")[0] == load(empty, "", "--back", "file")[0] == 2
+
+
+# The last statement shows what must come back. The table z is dumped after all of it.
+ODD = {
+    "package": ["SET sql_mode = ORACLE", "CREATE PACKAGE p AS FUNCTION f RETURN INT; END",
+                "CREATE PACKAGE BODY p AS FUNCTION f RETURN INT AS BEGIN RETURN 7; END; END", "SET sql_mode = ORACLE @@@ SELECT p.f()"],
+    "row of zeros": ["CREATE TABLE t (a LONGBLOB, b LONGTEXT CHARSET latin1)",
+                     "INSERT INTO t VALUES (CONCAT(REPEAT(X'00', 1200000), X'ff275c'), REPEAT(_latin1 X'e427', 30000))",
+                     "SELECT MD5(a), MD5(b) FROM t"],
+    "history": ["CREATE TABLE t (a INT) WITH SYSTEM VERSIONING", "INSERT INTO t VALUES (1)", "UPDATE t SET a = 2",
+                "SELECT a, row_start, row_end FROM t FOR SYSTEM_TIME ALL ORDER BY a"],
+    "history by transaction": ["CREATE TABLE t (a INT, s BIGINT UNSIGNED AS ROW START, e BIGINT UNSIGNED AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) "
+                               "WITH SYSTEM VERSIONING", "INSERT INTO t (a) VALUES (1)", "SELECT a FROM t"],
+    "unchecked row": ["CREATE TABLE t (a JSON)", "SET check_constraint_checks = 0", "INSERT INTO t VALUES ('{')", "SELECT a FROM t"],
+    "sequence": ["CREATE SEQUENCE s NOCACHE", "CREATE TABLE a (n INT DEFAULT NEXTVAL(s))", "INSERT INTO a VALUES ()", "SELECT * FROM a, s"],
+    "views": ["CREATE FUNCTION f() RETURNS INT RETURN 7", "CREATE VIEW w AS SELECT f() AS n", "CREATE VIEW v AS SELECT n FROM w", "SELECT n FROM v"],
+    "event": ["CREATE EVENT e ON SCHEDULE EVERY 1 YEAR STARTS '2037-01-01' DO DO 1", "SHOW EVENTS"],
+    "comment in a trigger": ["CREATE TABLE t (a INT)", "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.a = /* it's */ 1 -- it's one",
+                             "INSERT INTO t VALUES (5) RETURNING a"],
+    "backslash in a trigger": ["CREATE TABLE t (a TEXT)", "SET sql_mode = NO_BACKSLASH_ESCAPES",
+                               "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.a = '\\'", "INSERT INTO t VALUES (5) RETURNING a"],
+    "quote in a trigger": ["CREATE TABLE t (a TEXT)", "SET sql_mode = MSSQL",
+                           "EXECUTE IMMEDIATE 'CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.a = (SELECT 1 AS [it''s])'",
+                           "INSERT INTO t VALUES (5) RETURNING a"],
+    "text of a routine": ["SET NAMES utf8mb4", "CREATE PROCEDURE p() BEGIN /* grün;; */ SELECT 'grün?'; END", "ALTER DATABASE CHARACTER SET latin1",
+                          "SET NAMES utf8mb4 @@@ SHOW CREATE PROCEDURE p @@@ CALL p @@@ SELECT @@character_set_database"],
+    "many broken views": ["CREATE TABLE t (a INT)", *(f"CREATE VIEW v{n} AS SELECT a FROM t" for n in range(201)), "DROP TABLE t", "SELECT 1"],
+    "names": ["CREATE TABLE `a\n;'``\\` (`b\n--` INT)", "CREATE TABLE `view` (`trigger` INT)", "SHOW TABLES"],
+}
+
+
+@pytest.mark.parametrize("case", ODD)
+def test_the_copy_of_an_odd_database_loads(empty, case, request):
+    request.addfinalizer(lambda: as_root(empty, "SET GLOBAL max_allowed_packet = 64 << 20"))
+    as_root(empty, "SET GLOBAL max_allowed_packet = 2 << 20")
+    before = as_page(empty, "CREATE TABLE z SELECT 7", *ODD[case])
+    for words in (["DROP TABLE z"], ["", "--back", "--force"]):
+        code, _, said = load(empty, *words)
+        assert code == 0, said
+    assert as_page(empty, ODD[case][-1]) == before and empty.ask(A, "SELECT * FROM z") == "7"
+    assert ("history of system-versioned" in said) == (case == "history by transaction")
+
+
+def test_a_trigger_that_the_server_refuses_is_named_and_costs_nothing_else(empty):
+    as_page(empty, "CREATE TABLE a (n INT, old INT)", "CREATE TRIGGER stale BEFORE UPDATE ON a FOR EACH ROW SET NEW.old = 1",
+            "ALTER TABLE a DROP old", "CREATE TABLE z SELECT 7 AS n", "CREATE TRIGGER sound BEFORE INSERT ON z FOR EACH ROW SET NEW.n = 8")
+    assert load(empty, "DROP TABLE z")[0] == 0
+    code, _, said = load(empty, "", "--back")
+    assert code == 0 and "TRIGGER stale is left out: Unknown column" in said and "sound" not in said
+    assert empty.ask(A, "INSERT INTO z VALUES (0); SELECT n FROM z") == "7\n8"
+
+
+def test_a_trial_reaches_no_other_database_and_runs_no_event(empty):
+    for site in SITES:
+        empty.ask(site, "CREATE TABLE t SELECT 1 AS a")
+        assert "denied" in load(empty, f"EXECUTE IMMEDIATE 'DROP TABLE {NAMES[site]}.t'")[2] and empty.ask(site, "SELECT a FROM t") == "1"
+    said = load(empty, "CREATE EVENT e ON SCHEDULE EVERY 1 SECOND DO DROP TABLE t;\nDO SLEEP(2); SELECT a FROM t;\nNONSENSE")[2]
+    assert "at line 3" in said
+
+
+@pytest.mark.parametrize("step", ["trial", "load"])
+def test_a_killed_load_loses_nothing_and_leaves_nothing(empty, tmp_path, step):
+    empty.ask(A, "CREATE TABLE t SELECT 1 AS a")
+    (tmp_path / "sql").write_text(f"DROP TABLE t; DO SLEEP(600 * (DATABASE() {'=' if step == 'load' else '<>'} '{NAMES[A]}'));")
+    with subprocess.Popen([*inside(empty), BINARY, "database", "load", A, tmp_path / "sql"], env=empty.environment,
+                          start_new_session=True) as command:
+        try:
+            wait_for("that step", lambda: as_root(empty, "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND TIME > 0"))
+        finally:
+            os.killpg(command.pid, 9)
+    assert bool(scratch(empty)) == (step == "trial")
+    assert load(empty, "DO 1", *["--back"] * (step == "load"))[0] == 0
+    assert empty.ask(A, "SELECT a FROM t") == "1" and not scratch(empty)
+
+
+def test_an_owners_load_can_be_undone(empty):
+    def owner(sql, *words):
+        return empty.run("env", "-C", empty.shares / A, "DB_HOST=localhost", f"HTTP_HOST={A}", f"DB_NAME={NAMES[A]}",
+                         f"DB_PASSWORD={password(A)}", BINARY, "worker", "site-database", *words, input=sql)
+
+    empty.run("sh", "-c", f"mkdir /run/mysqld && ln -s {SOCKET} /run/mysqld/mysqld.sock")  # what the client takes for localhost
+    empty.ask(A, "CREATE TABLE t SELECT 'today' AS a; CREATE PROCEDURE p() DO 1")
+    before = content(empty)
+    failed = owner("DROP TABLE t; NONSENSE", "load")
+    assert failed.returncode == 1 and empty.ask(A, "SHOW TABLES") == ""
+    back = owner("", *re.search("database (load --back .*)", failed.stderr)[1].split())
+    assert back.returncode == 0 and content(empty) == before, back.stderr
+    assert "today" in owner("", "dump").stdout
 
 
 def test_a_dump_runs_no_command_of_the_client(empty, tmp_path):

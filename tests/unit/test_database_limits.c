@@ -60,7 +60,7 @@ static void alter_is_lost_at_twice_the_size(void **state)
 
 	site_of(&share);
 	assert_int_equal(privileges_at(GIB), MAY_ALL);
-	assert_int_equal(privileges_at(GIB + 1), MAY_ALTER);
+	assert_int_equal(privileges_at(GIB + 1), MAY_ALTER | MAY_EVENT);
 	assert_int_equal(privileges_at(2 * GIB + 1), 0);
 }
 
@@ -71,10 +71,10 @@ static void the_key_ends_the_allowance_of_an_old_database(void **state)
 
 	site_of(&share)->allowance = 6 * GIB;
 	assert_int_equal(privileges_at(6 * GIB), MAY_ALL);
-	assert_int_equal(privileges_at(6 * GIB + 1), MAY_ALTER);
+	assert_int_equal(privileges_at(6 * GIB + 1), MAY_ALTER | MAY_EVENT);
 	database_site(&share)->limits.size_bytes = 4 * GIB;
 	site_of(&share)->allowance = 6 * GIB;
-	assert_int_equal(privileges_at(5 * GIB), MAY_ALTER);
+	assert_int_equal(privileges_at(5 * GIB), MAY_ALTER | MAY_EVENT);
 }
 
 /* The limits of all sites together are larger than the disk. */
