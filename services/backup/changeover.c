@@ -282,6 +282,8 @@ void changeover_install(const struct cluster_share *site, const struct request *
 	begin_step(&c, STEP_DONE);
 	finish(&c);
 	clean();
+	if (!request->suspended && site->suspended != SITE_SUSPENDED)
+		suspend_await_end(c.site);
 }
 
 static int recover(const void *site)

@@ -12,9 +12,10 @@
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 
-#define TRIES	5 /* an operator may be applying other settings */
-#define PAUSE_S 3
-#define AWAIT_S 180
+#define TRIES	 5 /* an operator may be applying other settings */
+#define PAUSE_S	 3
+#define AWAIT_S	 180
+#define RESUME_S 30
 
 static struct {
 	const char *site;
@@ -63,8 +64,22 @@ void suspend_change(const char *site, enum site_suspension from, enum site_suspe
 	fatalx("cannot change the key `suspended` of %s", site);
 }
 
+typedef bool is_late(const struct report *report, const char *site, time_t since);
+
+static bool still_serves(const struct report *report, const char *site, time_t since)
+{
+	return report->received < since || !report_has(report, "suspended ", site);
+}
+
+static bool still_refuses(const struct report *report, const char *site, time_t since)
+{
+	(void)since;
+	return report_has(report, "suspended ", site) ||
+	       report_has(report, "https: suspended ", site);
+}
+
 /* NULL: there is none. */
-static const char *node_in_the_way(const char *site, time_t since)
+static const char *node_in_the_way(const char *site, time_t since, is_late *late)
 {
 	static struct view view;
 
@@ -75,7 +90,7 @@ static const char *node_in_the_way(const char *site, time_t since)
 		const struct member_view *member = &view.member[i].view;
 		if (view_is_up(&view.member[i]) &&
 		    (strcmp(member->role, "php") == 0 || strcmp(member->role, "web") == 0) &&
-		    (report[i].received < since || !report_has(&report[i], "suspended ", site)))
+		    late(&report[i], site, since))
 			return member->name;
 	}
 	return NULL;
@@ -86,9 +101,21 @@ void suspend_await(const char *site)
 	const time_t since = time(NULL);
 	const char *node = NULL;
 
-	for (int waited = 0; (node = node_in_the_way(site, since)); waited++, sleep(1))
+	for (int waited = 0; (node = node_in_the_way(site, since, still_serves));
+	     waited++, sleep(1))
 		if (waited == AWAIT_S)
 			fatalx("%s has not reported that it has stopped %s; does its profile have "
 			       "the service `monitor`?",
 			       node, site);
+}
+
+void suspend_await_end(const char *site)
+{
+	const char *node = NULL;
+
+	for (int waited = 0; (node = node_in_the_way(site, 0, still_refuses)) && waited < RESUME_S;
+	     waited++)
+		sleep(1);
+	if (node)
+		log_warnx("%s does not serve %s yet: see `supervisor status` there", node, site);
 }

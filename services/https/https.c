@@ -29,6 +29,7 @@
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
 #include "src/service/notify_message.h"
+#include "src/worker/metrics.h"
 #include "src/worker/worker.h"
 #include "services/lighttpd/feature.h"
 
@@ -353,6 +354,17 @@ static void say(const struct https *https, bool untold)
 		      untold ? "; new ones wait until downloads have ended" : "");
 }
 
+/* Once the copy with the earlier settings takes no more clients. A restore waits for this. */
+static void publish_suspended(const struct cluster *cluster)
+{
+	FILE *to = metrics_begin();
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (cluster->share[i].suspended)
+			fprintf(to, "# suspended %s\n", cluster->share[i].name);
+	metrics_publish();
+}
+
 /* nginx needs a file for each site. `before` NULL: nothing is known yet. */
 static void take_sites(struct https *https, const struct cluster *before)
 {
@@ -395,6 +407,8 @@ static void follow(struct https *https, bool changed, int signals)
 			   !web_settings(https->context.cluster)->front;
 		changed |= has_new_conf(https, order == WORKER_RELOAD);
 		changed = changed && !tell_web_server(https);
+		if (!changed)
+			publish_suspended(https->context.cluster);
 		https->settled = true;
 		say(https, changed);
 		poll(&wait, 1, LOOK_MS);

@@ -48,18 +48,18 @@ class Shop:
         return self.state()
 
     @contextlib.contextmanager
-    def restore_with(self, call, count, fault, *words):
+    def run_with(self, call, count, fault, *words, site=A):
         """The command's task, but none of its children, gets strace's `fault` at that call."""
         node, log = self.nodes[self.active()].supervised, self.directory / "strace"
         service = node.outside(node.status("backup")["pid"])
         log.write_text("")
         with contextlib.ExitStack() as stack:
-            with open(f"/proc/{service}/root/tmp/{A}.lock", "w") as lock:
+            with open(f"/proc/{service}/root/tmp/{site}.lock", "w") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
-                command = stack.enter_context(subprocess.Popen(self.inside(self.active(), "/init", "restore", A, "--yes", *words),
+                command = stack.enter_context(subprocess.Popen(self.inside(self.active(), "/init", *words, "--yes"),
                                                                stderr=subprocess.PIPE, text=True, start_new_session=True))
                 stack.callback(lambda: command.poll() is None and os.killpg(command.pid, 9))
-                assert "waiting" in command.stderr.readline()
+                assert any("waiting" in line for line in command.stderr)
                 task, = (pid for pid in pathlib.Path(f"/proc/{service}/task/{service}/children").read_text().split()
                          if os.path.realpath(f"/proc/{pid}/fd/2").endswith(f"[{os.fstat(command.stderr.fileno()).st_ino}]"))
                 strace = ["strace", "-o", log, "-p", task, f"--trace={call}", f"--inject={call}:{fault}:when={count}"]
@@ -111,7 +111,7 @@ def test_a_dump_that_does_not_load_replaces_nothing_and_is_not_deleted(shop):
     assert "the copy of the present database does not load" in shop.restore(shop.as_of, code=1)
     assert shop.settled() == before
 
-    with shop.restore_with(*STEPS["loaded"], "error=EIO", shop.as_of, "--force"):
+    with shop.run_with(*STEPS["loaded"], "error=EIO", "restore", A, shop.as_of, "--force"):
         pass
     wait_for("the alarm", lambda: "cannot be undone" in shop.run("why"))
     shop.restore("--force", code=1)
@@ -204,7 +204,7 @@ def dead_node(shop):
 def test_an_interrupted_restore_leaves_one_whole_state(shop, step, fault):
     completes = list(STEPS).index(step) >= list(STEPS).index("done")
     kept = len(list(shop.folder.glob("before*")))
-    with shop.restore_with(*STEPS[step], "error=EIO" if fault == "error" else "signal=STOP", shop.as_of) as command:
+    with shop.run_with(*STEPS[step], "error=EIO" if fault == "error" else "signal=STOP", "restore", A, shop.as_of) as command:
         with dead_node(shop) if fault == "death" else contextlib.nullcontext():
             assert command.wait() != 0
             assert shop.settled() == (shop.good if completes else shop.today)
@@ -242,3 +242,15 @@ def test_a_restore_that_fails_with_half_the_files_changes_nothing(shop):
         assert "move the files" in command.communicate()[1]
         subprocess.run([*enter, "umount", path], check=True)
         assert shop.settled() == shop.today
+
+
+def test_an_interrupted_clone_can_be_repeated_and_is_served_when_the_command_ends(shop):
+    """The web server's copy with the old settings gave 503 for another second."""
+    clone = "copy.example"
+    shop.page("CREATE EVENT e ON SCHEDULE EVERY 1 YEAR DO DO 1")
+    with shop.run_with(*STEPS["files in"], "signal=STOP", "site", "clone", A, clone, site=clone), dead_node(shop):
+        assert shop.settled() == shop.today and shop.get(clone)[0] == 503
+        shop.run("site", "clone", A, clone, "--yes")
+        assert {shop.get(clone) for _ in range(100)} == {(200, "today")}
+    assert shop.sql("SELECT status, definer FROM mysql.event WHERE db = 'copy_example'") == ["DISABLED", "copy_example@%"]
+    assert shop.state(clone)[1] == shop.today[1]
