@@ -87,10 +87,15 @@ static bool is_created(const struct dump_filter *filter, const char *name)
 	       memmem(filter->created, filter->created_bytes, framed, strlen(name) + 2);
 }
 
-static bool is_copy_mark(const struct sql_reader *sql)
+static bool begins_with(const struct sql_reader *sql, const char *text)
 {
-	return sql->length - sql->first.at >= strlen(DUMP_COPY_MARK) &&
-	       memcmp(sql->text + sql->first.at, DUMP_COPY_MARK, strlen(DUMP_COPY_MARK)) == 0;
+	return sql->length - sql->first.at >= strlen(text) &&
+	       memcmp(sql->text + sql->first.at, text, strlen(text)) == 0;
+}
+
+static bool is_own_mark(const struct sql_reader *sql)
+{
+	return begins_with(sql, DUMP_NIGHTLY_MARK) || begins_with(sql, DUMP_COPY_MARK);
 }
 
 static bool is_too_long(const struct dump_filter *filter, const struct sql_reader *sql)
@@ -236,7 +241,7 @@ static void note_created(struct dump_filter *filter, struct sql_reader *sql)
 static bool note_statement(struct dump_filter *filter, struct sql_reader *sql)
 {
 	filter->has_statement |= sql->first.kind != SQL_END;
-	filter->is_copy |= !filter->created && is_copy_mark(sql);
+	filter->is_own |= !filter->created && is_own_mark(sql);
 	if (is_too_long(filter, sql) && shortened_bytes(filter, sql) >= filter->statement_limit) {
 		log_warnx("line %lu: " SQL_TOO_LONG, sql->line);
 		return false;
@@ -263,7 +268,7 @@ static int read_statement(struct sql_reader *sql)
 	    find(sql, sql->first, "sql_mode").kind != SQL_END)
 		sql->raw_strings = memmem(sql->text + sql->first.at, sql->length - sql->first.at,
 					  mode, strlen(mode)) != NULL;
-	sql->own_dump |= sql->text && is_copy_mark(sql);
+	sql->own_dump |= sql->text && is_own_mark(sql);
 	return sql_read(sql);
 }
 
@@ -489,7 +494,7 @@ static bool is_in_part(struct sql_reader *sql, enum dump_part part)
 {
 	if (part == DUMP_ALL || database_clause(sql).kind != SQL_END)
 		return true;
-	if (is_copy_mark(sql))
+	if (is_own_mark(sql))
 		return part == DUMP_TABLES;
 	if (strcmp(sql->delimiter, ";") != 0)
 		return part == DUMP_PROGRAMS && sql_is(sql, sql->first, "create set");

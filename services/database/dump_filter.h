@@ -15,11 +15,12 @@
 
 #include "services/database/dump_reader.h"
 
-/* A copy (copy.h) has this statement before its dump. */
+/* Our own dumps have one of these statements first: nightly ones, and copies (copy.h). */
+#define DUMP_NIGHTLY_MARK "DO 'nightly dump'"
 #define DUMP_COPY_MARK \
 	"BEGIN NOT ATOMIC FOR o IN (\nSELECT IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')"
 
-/* Programs are triggers, views, routines and events. Only a copy can be split. */
+/* Programs are triggers, views, routines and events. Only our own dumps can be split. */
 enum dump_part { DUMP_ALL, DUMP_TABLES, DUMP_PROGRAMS };
 
 /* Set the first two members, and all else to zero. */
@@ -32,7 +33,7 @@ struct dump_filter {
 	bool used;		  /* `old` is from a USE statement */
 	char *created;		  /* names that the dump creates, each between two NULs */
 	size_t created_bytes;
-	bool has_statement, php_my_admin, is_copy, has_sequence;
+	bool has_statement, php_my_admin, is_own, has_sequence;
 	const char *missing; /* the end that the dump's beginning has announced */
 };
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/dump.h"
+#include "services/database/dump_filter.h"
 #include "src/base/log.h"
 #include "src/site/served.h"
 
@@ -114,8 +115,8 @@ static int add(int folder, uid_t user, const char *database, const char *socket,
 	bool good = fd >= 0 && fchown(fd, user, user) == 0;
 	if (!good)
 		log_warn("create " DUMP_FOLDER "/" DRAFT);
-	good = good &&
-	       dump_write(&(struct database){.name = database, .socket = socket}, "", fd) == 0;
+	good = good && dump_write(&(struct database){.name = database, .socket = socket},
+				  DUMP_NIGHTLY_MARK ";\n", fd) == 0;
 	if (good && (renameat(folder, DRAFT, folder, name) < 0 || fsync(folder) < 0)) {
 		log_warn("rename " DUMP_FOLDER "/" DRAFT " to %s", name);
 		good = false;

@@ -123,11 +123,11 @@ static pid_t start_client(const struct pass *pass, int in, int out, int messages
 	if (pass->flags & LOAD_SUSPENDED)
 		snprintf(role, sizeof(role), ", ROLE `" LOAD_ROLE "%s`", database->name);
 	/* Strict mode refuses wide tables that the old server had. A site's limit for one statement
-	 * is for its pages. The rows of a copy were in their table, whatever its CHECK says. */
+	 * is for its pages. Our dumped rows were in their table, whatever its CHECK says. */
 	snprintf(settings, sizeof(settings),
 		 "--init-command=SET innodb_strict_mode = OFF, max_statement_time = 0, "
 		 "wait_timeout = 86400, check_constraint_checks = %d%s",
-		 !pass->file->filter.is_copy, role);
+		 !pass->file->filter.is_own, role);
 	snprintf(password, sizeof(password), "MYSQL_PWD=%s", database->password);
 	return subprocess_start(&(struct subprocess){.argv = (char *const *)(uintptr_t)argument,
 						     .environment = environment,
@@ -260,7 +260,7 @@ int load_file_run(struct load_file *file, const struct database *database, unsig
 			   "GRANT `" LOAD_ROLE "%s` TO '%s'//\n",
 			   name, accounts_scope(name).text, name, name, name) < 0)
 		return -1;
-	const bool loaded = file->filter.is_copy
+	const bool loaded = file->filter.is_own
 				    ? run_strictly(&pass, DUMP_TABLES) && run_programs(&pass)
 				    : run_strictly(&pass, DUMP_ALL);
 	if (flags & LOAD_SUSPENDED)

@@ -2,7 +2,7 @@
  * Runs a file of SQL with the `mariadb` client, as the user of a database, up to the first error.
  *
  * The server keeps programs that it would not create again, such as a trigger that names a dropped
- * column. So a copy (copy.h) is loaded in two passes: first all tables, then the programs. A program
+ * column. So our own dumps are loaded in two passes: first all tables, then the programs. A program
  * that fails is named and left out.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LOAD_FILE_H

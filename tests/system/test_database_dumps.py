@@ -13,6 +13,7 @@ import pytest
 
 from supervised import BINARY, wait_for
 from test_database import SITES, SOCKET, Databases, password, pytestmark  # noqa: F401
+from unpacked import mount
 
 A, B = SITES
 NAMES = {A: "a_example", B: "b_example"}
@@ -223,13 +224,33 @@ def test_the_copy_of_an_odd_database_loads(empty, case, request):
     assert ("history of system-versioned" in said) == (case == "history by transaction")
 
 
-def test_a_trigger_that_the_server_refuses_is_named_and_costs_nothing_else(empty):
+def test_a_trigger_that_the_server_refuses_is_named_and_costs_nothing_else(empty, tmp_path):
     as_page(empty, "CREATE TABLE a (n INT, old INT)", "CREATE TRIGGER stale BEFORE UPDATE ON a FOR EACH ROW SET NEW.old = 1",
             "ALTER TABLE a DROP old", "CREATE TABLE z SELECT 7 AS n", "CREATE TRIGGER sound BEFORE INSERT ON z FOR EACH ROW SET NEW.n = 8")
-    assert load(empty, "DROP TABLE z")[0] == 0
-    code, _, said = load(empty, "", "--back")
-    assert code == 0 and "TRIGGER stale is left out: Unknown column" in said and "sound" not in said
-    assert empty.ask(A, "INSERT INTO z VALUES (0); SELECT n FROM z") == "7\n8"
+    with night(empty, tmp_path) as (log, _):
+        wait_for("its dump", lambda: f"{A}: dumped" in log())
+    for source in ("--back", dumps_of(empty, A)[0]):
+        assert load(empty, "DROP TABLE z")[0] == 0
+        code, _, said = load(empty, "", source)
+        assert code == 0 and "TRIGGER stale is left out: Unknown column" in said and "sound" not in said
+        assert empty.ask(A, "INSERT INTO z VALUES (0); SELECT n FROM z") == "7\n8"
+
+
+def test_a_trial_ends_before_the_disk_is_low(tmp_path):
+    with contextlib.ExitStack() as undo:
+        mount(undo, "-t", "tmpfs", "-o", "size=160m", "none", tmp_path)
+        small = Databases(tmp_path)
+        undo.callback(small.stop)
+        small.serve()
+        small.tend("--portable-names")
+        (tmp_path / "sql").write_text("DO SLEEP(600); NONSENSE")
+        command = subprocess.Popen([*inside(small), BINARY, "database", "load", A, tmp_path / "sql"], env=small.environment,
+                                   stderr=subprocess.PIPE, text=True)
+        undo.callback(command.kill)
+        wait_for("the trial", lambda: "User sleep" in as_root(small, "SHOW PROCESSLIST"))
+        (tmp_path / "filler").write_bytes(bytes(shutil.disk_usage(tmp_path).free - (20 << 20)))
+        said = command.communicate(timeout=120)[1]
+        assert "no room" in said and "is as it was" in said and not scratch(small)
 
 
 def test_a_trial_reaches_no_other_database_and_runs_no_event(empty):
