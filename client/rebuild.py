@@ -1,4 +1,4 @@
-"""supervisor cluster create --restore: gives a new cluster the settings, keys and sites of a backup (services/backup/restic.h)."""
+"""supervisor cluster create --restore: gives a new cluster the settings, keys and sites of a backup (services/backup/snapshot.h)."""
 
 import json
 import os
@@ -99,7 +99,8 @@ class Rebuild:
                 except ClientError as error:
                     failures.append(f"{cluster_file.site_of(section)} stays suspended: {error}")
         if failures:
-            raise ClientError("\n".join([*failures, "the other sites are online; repeat this command, or use `restore SITE`"]))
+            raise ClientError("\n".join([*failures, "the other sites are online; repeat this command, or use `restore SITE`",
+                                         "a site that has no backup starts empty when you remove its line `suspended = empty`"]))
         shutil.rmtree(self.folder)
 
     def restore_site(self, transport: Transport, site: str) -> None:

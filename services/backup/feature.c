@@ -2,12 +2,19 @@
 
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
+#include <sys/sysinfo.h>
 
+#include "services/backup/task.h"
+#include "services/share-files/upload.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
-#define KEEP_FORM "`all`, or numbers such as \"7 daily, 4 weekly, 6 monthly, 2 yearly\""
+#define MEMORY_MIN    ((uint64_t)160 << 20)
+#define EXCLUDES_MAX  64
+#define EXCLUDE_BYTES 1024
+#define KEEP_FORM     "`all`, or numbers such as \"7 daily, 4 weekly, 6 monthly, 2 yearly\""
 
 const char *const backup_keep_words[KEEP_KINDS] = {"daily", "weekly", "monthly", "yearly"};
 
@@ -29,6 +36,34 @@ static bool begins(const char *text, const char *prefix)
 bool backup_is_sftp(const struct cluster *cluster)
 {
 	return begins(backup_settings(cluster)->repository, "sftp:");
+}
+
+const char *backup_repository(const struct cluster *cluster, const char *site)
+{
+	const char *address = backup_settings(cluster)->repository;
+	int length = (int)strlen(address), slashes = 0;
+
+	if (!site)
+		return address;
+	if (address[length - 1] == ':') /* the home directory of an SFTP user */
+		return task_text("%ssite-%s", address, site);
+	while (address[length - 1] == '/')
+		length--;
+	for (int i = 0; i < length; i++)
+		slashes += address[i] == '/';
+	/* restic's REST server allows two levels of directories after "//HOST". */
+	return task_text("%.*s%csite-%s", length, address,
+			 begins(address, "rest:") && slashes >= 4 ? '_' : '/', site);
+}
+
+uint64_t backup_memory(const struct cluster *cluster)
+{
+	struct sysinfo machine = {0};
+
+	if (backup_settings(cluster)->memory_bytes)
+		return backup_settings(cluster)->memory_bytes;
+	sysinfo(&machine);
+	return MAX(MEMORY_MIN, (uint64_t)machine.totalram * machine.mem_unit / 4);
 }
 
 static bool set_repository(struct parser *parser, const struct place *place, const char *value)
@@ -110,6 +145,39 @@ static const struct key top_keys[] = {
 	 .at = offsetof(struct backup_settings, hour), .most = 23},
 	{"backup-host-key", "none", "public SSH key of the server of an `sftp:` repository",
 	 .set = set_host_key},
+	{"backup-memory", "a quarter of the node's",
+	 "memory limit for the backup of one site, at least `160M`", 0, KIND_SIZE,
+	 .at = offsetof(struct backup_settings, memory_bytes), .least = MEMORY_MIN,
+	 .most = (int64_t)1 << 40},
+	{0},
+};
+
+static bool set_exclude(struct parser *parser, const struct place *place, const char *value)
+{
+	struct words *all = &backup_site(parser_site(parser))->exclude, words;
+
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	for (size_t i = 0; i < words.count; i++) {
+		const char *path = words.word[i];
+		if (*path != '/' || !upload_path_valid(path + 1) || strstr(path, "**") ||
+		    strlen(path) >= EXCLUDE_BYTES)
+			return place_expected(
+				place, path,
+				"a path in the site, such as /wp-content/cache or /logs/*.gz");
+		if (all->count == EXCLUDES_MAX)
+			return place_wrong(place, "found too many paths, expected at most %d",
+					   EXCLUDES_MAX);
+		if (!cluster_add_word(parser, place, all, path + 1))
+			return false;
+	}
+	return true;
+}
+
+static const struct key site_keys[] = {
+	{"backup-exclude", "none",
+	 "paths that backups leave out, and restores leave alone; `*` matches within a name",
+	 REPEATS, .set = set_exclude},
 	{0},
 };
 
@@ -172,10 +240,12 @@ static const struct verb verbs[] = {
 	{"site", cmd_site_clone, "clone SITE NAME [--as-of=TIME] [--force] [--yes]",
 	 "make a staging copy of a site"},
 	{"site", cmd_site_purge, "purge SITE [--yes]", "delete the data of a removed site"},
-	{"backup", cmd_backup, "list [SITE]", "list the backups"},
+	{"backup", cmd_backup, "list [SITE] [--purged]", "list the backups"},
 	{"backup", cmd_backup, "now [SITE]", "make a backup, and wait for it"},
+	{"backup", cmd_backup, "prove SITE",
+	 "restore the last backup into a scratch place, and compare"},
 	{"restore", cmd_restore,
-	 "SITE [--as-of=TIME] [--path=PATH|--database] [--suspended] [--force] [--yes]",
+	 "SITE [--as-of=TIME] [--path=PATH|--database] [--suspended] [--purged] [--force] [--yes]",
 	 "replace a site's data by a backup"},
 	{"restore", cmd_restore, "SITE --back [--as-of=TIME] [--force] [--yes]", "undo a restore"},
 	{"restore", cmd_restore, "--keys [--as-of=TIME] [--yes]",
@@ -190,6 +260,7 @@ static const struct worker workers[] = {
 
 const struct feature backup_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct backup_settings), &defaults},
+	.keys[KEYS_SITE] = {site_keys, sizeof(struct backup_site), NULL},
 	.keys[KEYS_NODE] = {node_keys, sizeof(struct backup_secrets), NULL},
 	.resolve = resolve,
 	.check_node = check_node,

@@ -9,7 +9,8 @@
 
 #include "src/site/site.h"
 
-#define DATA "/data"
+#define DATA	      "/data"
+#define BACKUP_FOLDER DATA "/.backup"
 
 extern const struct feature backup_feature;
 
@@ -23,11 +24,21 @@ struct backup_settings {
 	uint32_t hour;
 	uint32_t keep[KEEP_KINDS];
 	bool keep_all;
+	uint64_t memory_bytes; /* 0: not given */
 };
 
 static inline struct backup_settings *backup_settings(const struct cluster *cluster)
 {
 	return feature_settings(&backup_feature, KEYS_TOP, cluster->settings);
+}
+
+struct backup_site {
+	struct words exclude; /* relative paths, in which * is a wildcard */
+};
+
+static inline struct backup_site *backup_site(const struct cluster_share *site)
+{
+	return feature_settings(&backup_feature, KEYS_SITE, &site->settings);
 }
 
 #define BACKUP_SECRET_BYTES 160
@@ -45,6 +56,10 @@ static inline struct backup_secrets *backup_secrets(const struct key_values *sec
 /* That of the database, or else the first of role data. NULL: there is none. */
 const struct cluster_address *backup_address(const struct cluster *cluster);
 bool backup_is_sftp(const struct cluster *cluster);
+/* In a task: the address of a site's repository, or with NULL of the main one (repository.h). */
+const char *backup_repository(const struct cluster *cluster, const char *site);
+/* The bytes that one job's restic may take on this node. */
+uint64_t backup_memory(const struct cluster *cluster);
 
 int backup_worker(int argc, char **argv);
 int cmd_backup(int argc, char **argv);

@@ -1,12 +1,13 @@
-/* `backup list` and `backup now`. */
+/* `backup list`, `backup now` and `backup prove`. */
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "services/backup/jobs.h"
 #include "services/backup/request.h"
-#include "services/backup/restic.h"
 #include "services/backup/schedule.h"
+#include "services/backup/snapshot.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
@@ -15,19 +16,23 @@
 static void list_snapshots(const struct cluster *cluster, const struct request *request,
 			   bool *first)
 {
-	struct snapshot *all = NULL;
-	const size_t count = restic_snapshots(cluster, request->site, &all);
+	const struct snapshots list = snapshot_list(cluster, request->site);
 	char time[MOMENT_BYTES];
 
+	if (list.purged && !request->purged)
+		log_info("a site %s was purged; --purged lists its backups", request->site);
 	if (request->json)
 		json_open(first, NULL, '[');
 	else
 		printf("%-20s  %-8s  %9s  %s\n", "TIME", "ID", "MIB", "DATABASE");
-	for (size_t i = 0; i < count; i++) {
-		const struct snapshot *one = &all[i];
+	for (size_t i = 0; i < list.count; i++) {
+		const struct snapshot *one = &list.all[i];
+		if (one->purged != request->purged)
+			continue;
 		if (!request->json) {
-			printf("%s  %.8s  %9.1f  %s\n", moment_text(one->time, time), one->id,
-			       (double)one->bytes / (1 << 20), one->database ? "yes" : "no");
+			printf("%s  %.8s  %9.1f  %s%s\n", moment_text(one->time, time), one->id,
+			       (double)one->bytes / (1 << 20), one->database ? "yes" : "no",
+			       one->incomplete ? "  (incomplete)" : "");
 			continue;
 		}
 		json_open(first, NULL, '{');
@@ -35,33 +40,47 @@ static void list_snapshots(const struct cluster *cluster, const struct request *
 		json_string(first, "id", one->id);
 		json_number(first, "bytes", (int64_t)one->bytes);
 		json_bool(first, "database", one->database);
+		json_bool(first, "incomplete", one->incomplete);
+		json_string(first, "repository", backup_repository(cluster, one->repository));
 		json_close(first, '}');
 	}
 }
 
+static const char *time_or(time_t time, const char *none)
+{
+	char text[MOMENT_BYTES];
+
+	return time ? task_text("%s", moment_text(time, text)) : none;
+}
+
 static void list_jobs(const struct cluster *cluster, bool json, bool *first)
 {
-	const char *job = NULL;
-	char time[MOMENT_BYTES];
-	struct record record;
-
 	if (json)
 		json_open(first, NULL, '[');
 	else
-		printf("%-32s %-20s  %s\n", "SITE", "LAST GOOD", "NOTE");
-	for (size_t i = 0; (job = schedule_job(cluster, i)); i++) {
-		record_read(cluster, job, &record);
-		moment_text(record.good, time);
+		printf("%-32s %-20s  %-20s  %s\n", "SITE", "LAST GOOD", "LAST PROVED", "NOTE");
+	for (size_t i = 0; i < job_count(cluster); i++) {
+		const struct job job = job_at(cluster, i);
+		struct record record, proof;
+		if (job.kind == JOB_PROVES)
+			break;
+		record_read(cluster, job.name, &record);
+		record_read(cluster, task_text("%s" JOB_PROOF, job.name), &proof);
 		if (!json) {
-			printf("%-32s %-20s  %s\n", schedule_title(job),
-			       record.good ? time : "never", record.reason);
+			printf("%-32s %-20s  %-20s  %s%s%s%s\n", job_title(&job),
+			       time_or(record.good, "never"),
+			       time_or(proof.good, job.kind == JOB_SAVES_SITE ? "never" : "-"),
+			       record.reason, *record.reason && *proof.reason ? "; " : "",
+			       *proof.reason ? "proof: " : "", proof.reason);
 			continue;
 		}
 		json_open(first, NULL, '{');
-		json_string(first, "site", schedule_title(job));
-		json_string(first, "last_good", record.good ? time : "");
+		json_string(first, "site", job_title(&job));
+		json_string(first, "last_good", time_or(record.good, ""));
 		json_number(first, "failures", record.failures);
 		json_string(first, "note", record.reason);
+		json_string(first, "last_proved", time_or(proof.good, ""));
+		json_string(first, "proof_note", proof.reason);
 		json_close(first, '}');
 	}
 }
@@ -79,27 +98,31 @@ void request_list(struct worker_context *context, const struct request *request)
 		json_close(&first, ']');
 }
 
-static bool is_asked_for(const struct request *request, const char *job)
+static bool is_asked_for(const struct request *request, const struct job *job)
 {
-	return request->site[0] ? strcmp(job, request->site) == 0 : strcmp(job, JOB_CHECK) != 0;
+	if (!request->site[0])
+		return job->kind <= JOB_SAVES_SITE;
+	return strcmp(job->subject, request->site) == 0 &&
+	       (job->kind == JOB_PROVES) == (request->action == ACTION_PROVE);
 }
 
-static bool await_job(const struct cluster *cluster, const char *job)
+static bool await_job(const struct cluster *cluster, const struct job *job)
 {
 	struct record record;
 
-	for (record_read(cluster, job, &record); record_is_wanted(&record);
-	     record_read(cluster, job, &record)) {
-		if (!schedule_is_possible(cluster, job)) {
-			log_warnx("%s: waits for a restore", schedule_title(job));
+	for (record_read(cluster, job->name, &record); record_is_wanted(&record);
+	     record_read(cluster, job->name, &record)) {
+		if (!job_is_possible(cluster, job)) {
+			log_warnx("%s: waits for a restore", job_title(job));
 			return false;
 		}
 		sleep(1);
 	}
 	if (record.reason[0])
-		log_warnx("%s: %s", schedule_title(job), record.reason);
+		log_warnx("%s: %s", job_title(job), record.reason);
 	if (!record.failures)
-		answer_line(task_text("%s: saved", schedule_title(job)));
+		answer_line(task_text("%s: %s", job_title(job),
+				      job->kind == JOB_PROVES ? "proved" : "saved"));
 	fflush(stdout);
 	return !record.failures;
 }
@@ -108,24 +131,29 @@ static bool await_job(const struct cluster *cluster, const char *job)
 void request_now(struct worker_context *context, const struct request *request)
 {
 	const struct cluster *cluster = context->cluster;
-	const char *job = NULL;
 	bool good = true;
 
 	restic_require(cluster);
 	if (request->site[0])
 		task_site(cluster, request->site);
 	sleep(1); /* a job that began in this second must not count */
-	for (size_t i = 0; (job = schedule_job(cluster, i)); i++) {
+	for (size_t i = 0; i < job_count(cluster); i++) {
+		const struct job job = job_at(cluster, i);
 		struct record record;
-		record_read(cluster, job, &record);
-		if (is_asked_for(request, job) &&
-		    !record_want(cluster, job,
+		if (!is_asked_for(request, &job))
+			continue;
+		record_read(cluster, job.name, &record);
+		if (!record_want(cluster, job.name,
 				 time(NULL) > record.begun ? time(NULL) : record.begun + 1))
 			exit(1);
 	}
 	task_sync();
-	for (size_t i = 0; (job = schedule_job(cluster, i)); i++)
-		good &= !is_asked_for(request, job) || await_job(cluster, job);
+	if (creat(SCHEDULE_CHANGED, 0600) < 0)
+		fatal("create " SCHEDULE_CHANGED);
+	for (size_t i = 0; i < job_count(cluster); i++) {
+		const struct job job = job_at(cluster, i);
+		good &= !is_asked_for(request, &job) || await_job(cluster, &job);
+	}
 	if (!good)
 		exit(1);
 }

@@ -2,8 +2,12 @@
 #include <stdio.h>
 
 #include "services/backup/changeover.h"
+#include "services/backup/jobs.h"
+#include "services/backup/proof.h"
+#include "services/backup/purged.h"
 #include "services/backup/record.h"
 #include "services/backup/request.h"
+#include "services/backup/restic.h"
 #include "services/backup/site_database.h"
 #include "services/backup/task.h"
 #include "services/certificates/pair.h"
@@ -11,6 +15,25 @@
 #include "services/share-files/seed.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
+
+/* Returns what becomes of them. */
+static const char *give_up_backups(const struct cluster *cluster, const char *site)
+{
+	struct record record;
+
+	purged_add(site, time(NULL));
+	task_remove(restic_cache(site));
+	proof_clean();
+	if (!backup_settings(cluster)->repository)
+		return "this cluster makes no backups";
+	const char *place =
+		backup_repository(cluster, record_has_repository(cluster, site) ? site : NULL);
+	record_read(cluster, site, &record);
+	record_remove(cluster, site);
+	record_remove(cluster, task_text("%s" JOB_PROOF, site));
+	return record.good ? task_text("its backups remain in %s, for `restore --purged`", place)
+			   : "this cluster has no record of a good backup of it";
+}
 
 void request_purge(struct worker_context *context, const struct request *request)
 {
@@ -32,8 +55,7 @@ void request_purge(struct worker_context *context, const struct request *request
 	}
 	task_remove(task_text(DATA "/" FILLING "/%s", site));
 	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s", site));
-	if (backup_settings(context->cluster)->repository)
-		record_remove(context->cluster, site);
+	const char *backups = give_up_backups(context->cluster, site);
 	/* In one step, because a site of this name may be added while the files are deleted. */
 	task_remove(trash);
 	task_make(RESTORE_FOLDER, 0711, 0);
@@ -42,7 +64,6 @@ void request_purge(struct worker_context *context, const struct request *request
 		task_rename(top, task_text("%s/trash", trash));
 	task_remove(trash);
 	task_sync();
-	answer_line(task_text(
-		"deleted the files, the database and the certificates of %s; its backups remain",
-		site));
+	answer_line(task_text("deleted the files, the database and the certificates of %s; %s",
+			      site, backups));
 }

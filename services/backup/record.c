@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/backup/restic.h"
+#include "services/backup/feature.h"
 #include "services/monitor/text.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
@@ -22,6 +22,8 @@
 #define LIMIT_MAX_S (6 * HOUR_S)
 #define PAUSE_MIN_S ((time_t)15)
 #define WANTED	    "~wanted"
+#define REPOSITORY  "~repository"
+#define PROOFS_MIN  3
 
 static const char *path_of(const struct cluster *cluster, const char *job, const char *suffix,
 			   char path[PATH_MAX])
@@ -91,6 +93,19 @@ void record_remove(const struct cluster *cluster, const char *job)
 
 	unlink(path_of(cluster, job, "", path));
 	unlink(path_of(cluster, job, WANTED, path));
+	unlink(path_of(cluster, job, REPOSITORY, path));
+}
+
+void record_note_repository(const struct cluster *cluster, const char *site)
+{
+	write_file(cluster, site, REPOSITORY, "");
+}
+
+bool record_has_repository(const struct cluster *cluster, const char *site)
+{
+	char path[PATH_MAX];
+
+	return access(path_of(cluster, site, REPOSITORY, path), F_OK) == 0;
 }
 
 bool record_is_wanted(const struct record *record)
@@ -129,4 +144,9 @@ time_t record_limit_s(const struct record *record)
 bool record_is_overdue(const struct record *record, time_t now)
 {
 	return now - (record->good ? record->good : record->known) >= RECORD_OVERDUE_HOURS * HOUR_S;
+}
+
+size_t record_proofs_a_night(size_t sites)
+{
+	return MAX(PROOFS_MIN, howmany(sites, RECORD_ROUND_DAYS));
 }

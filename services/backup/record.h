@@ -10,6 +10,7 @@
 #include "src/site/site.h"
 
 #define RECORD_OVERDUE_HOURS 36
+#define RECORD_ROUND_DAYS    30 /* in which each site is proved, and all data is read */
 
 struct record {
 	time_t known;	 /* since when the job exists */
@@ -28,6 +29,9 @@ void record_read(const struct cluster *cluster, const char *job, struct record *
 bool record_write(const struct cluster *cluster, const char *job, const struct record *record);
 bool record_want(const struct cluster *cluster, const char *job, time_t when);
 void record_remove(const struct cluster *cluster, const char *job);
+/* That the site has got a repository of its own, whose loss must not go unnoticed. */
+void record_note_repository(const struct cluster *cluster, const char *site);
+bool record_has_repository(const struct cluster *cluster, const char *site);
 
 /* The rest is pure. */
 bool record_is_wanted(const struct record *record);
@@ -37,5 +41,6 @@ bool record_is_due(const struct record *record, time_t now, uint32_t hour);
 /* How long the next try may take. The shortest goes first, so a huge site delays no small one. */
 time_t record_limit_s(const struct record *record);
 bool record_is_overdue(const struct record *record, time_t now);
+size_t record_proofs_a_night(size_t sites);
 
 #endif

@@ -16,6 +16,7 @@ enum action {
 	ACTION_NONE,
 	ACTION_LIST,
 	ACTION_NOW,
+	ACTION_PROVE,
 	ACTION_RESTORE,
 	ACTION_UNDO,
 	ACTION_KEYS,
@@ -28,12 +29,13 @@ struct request {
 	char site[NAME_BYTES];	 /* "": all */
 	char source[NAME_BYTES]; /* of the data; another site for a clone */
 	time_t as_of;		 /* 0: a clone of the live site */
-	bool files, database, force, suspended, json;
+	bool files, database, force, suspended, purged, json;
 	char path[1024]; /* of the files, relative; "": all */
 };
 
 /* These are tasks (task.h). */
 void request_list(struct worker_context *context, const struct request *request);
+/* Also ACTION_PROVE. */
 void request_now(struct worker_context *context, const struct request *request);
 /* Also ACTION_UNDO and ACTION_CLONE. */
 void request_restore(struct worker_context *context, const struct request *request);

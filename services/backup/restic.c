@@ -1,6 +1,7 @@
 #include "services/backup/restic.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,22 +11,15 @@
 
 #include "services/monitor/text.h"
 #include "src/base/log.h"
-#include "src/base/utf8.h"
-#include "src/syntax/lines.h"
-#include "src/syntax/moment.h"
+#include "src/base/small_file.h"
 #include "src/worker/worker.h"
 
 #define RESTIC	   "/usr/bin/restic"
-#define CACHE	   BACKUP_FOLDER "/cache"
+#define CACHES	   BACKUP_FOLDER "/caches"
 #define KEYS	   "/tmp/keys"
 #define OPEN_TRIES 4
-#define SITE_TAG   "site:"
-/* For jq. restic lists them by time. */
-#define SNAPSHOT_LINES                                                                     \
-	".[] | (.tags // []) as $tags | ($tags[] | select(. == \"cluster\" or "            \
-	"startswith(\"site:\"))) as $tag | "                                               \
-	"\"\\(.id) \\(.time) \\(.summary.total_bytes_processed // 0) \\($tags | any(. == " \
-	"\"database\")) \\($tag)\""
+#define WATCH_US   50000
+#define LINE_END   100 /* bytes; a long path is in the middle of a message */
 
 /* restic may read the key. A link of a site cannot lead there, because nobody knows its name. */
 static char *ssh_option(const struct cluster *cluster, const char *key,
@@ -56,7 +50,7 @@ static char *ssh_option(const struct cluster *cluster, const char *key,
 static void read_messages(int fd, pid_t pid, struct restic *restic)
 {
 	FILE *from = fdopen(fd, "r");
-	char line[8192];
+	char line[4 * PATH_MAX];
 	int tries = 0;
 
 	restic->said[0] = '\0';
@@ -72,7 +66,11 @@ static void read_messages(int fd, pid_t pid, struct restic *restic)
 		restic->only_vanished &= strncmp(line, "Warning: at least one source", 28) == 0 ||
 					 strstr(line, ", retrying after ") ||
 					 strstr(line, " operation successful after ");
-		line[strcspn(line, "\n")] = '\0';
+		const size_t length = strcspn(line, "\n");
+		line[length] = '\0';
+		if (length / 3 > LINE_END)
+			memmove(stpcpy(line + LINE_END, "..."), line + length - LINE_END,
+				LINE_END + 1);
 		text_format(restic->said + used, sizeof(restic->said) - used, "%s%s",
 			    used ? " " : "", line);
 	}
@@ -88,13 +86,70 @@ void restic_require(const struct cluster *cluster)
 		fatalx("this image has no restic: build the data image with `--with restic`");
 }
 
+const char *restic_cache(const char *site)
+{
+	return site ? task_text(CACHES "/%s", site) : BACKUP_FOLDER "/cache";
+}
+
+void restic_add(struct restic *restic, const char *word)
+{
+	size_t count = 0;
+
+	while (restic->word[count])
+		count++;
+	if (count + 1 == RESTIC_WORDS)
+		fatalx("too many arguments for restic");
+	restic->word[count] = word;
+}
+
+struct limit {
+	pid_t pid;
+	uint64_t bytes;
+};
+
+/*
+ * Returns 1 if it has killed the process, and 0 when that has ended. The service's `memory-max`
+ * would kill the other tasks too, and RLIMIT_DATA counts what Go has long given back.
+ */
+static int watch_memory(const void *context)
+{
+	const struct limit *limit = context;
+	const char *path = task_text("/proc/%d/status", limit->pid);
+	char text[4096];
+
+	for (; small_file_read(AT_FDCWD, path, text, sizeof(text)) > 0; usleep(WATCH_US)) {
+		const char *line = strstr(text, "\nRssAnon:");
+		if (!line)
+			return 0;
+		if (strtoull(strchr(line, ':') + 1, NULL, 10) << 10 > limit->bytes)
+			break;
+	}
+	kill(limit->pid, SIGKILL);
+	return 1;
+}
+
+static int await_end(const struct limit *limit, int messages, struct restic *restic)
+{
+	const pid_t watcher = restic->limited ? subprocess_call(watch_memory, limit) : 0;
+
+	if (watcher < 0)
+		fatal("watch the memory of restic");
+	read_messages(messages, limit->pid, restic);
+	if (watcher && subprocess_wait(watcher) != 0)
+		snprintf(restic->said, sizeof(restic->said),
+			 "it needs more than %lu MiB: raise `backup-memory`, or use "
+			 "`backup-exclude`",
+			 limit->bytes >> 20);
+	return subprocess_wait(limit->pid);
+}
+
 int restic_try(const struct cluster *cluster, struct restic *restic)
 {
-	const char *repository = backup_settings(cluster)->repository;
+	const uint64_t memory = backup_memory(cluster);
 	struct confinement confinement = restic->confinement;
-	const char *argv[RESTIC_WORDS + 8] = {RESTIC, "--quiet", "--retry-lock=5m"};
+	const char *argv[RESTIC_WORDS + 8] = {RESTIC, "--quiet"};
 	struct node_identity identity;
-	size_t count = 3;
+	size_t count = 2;
 	int messages[2];
 
 	restic_require(cluster);
@@ -102,23 +157,28 @@ int restic_try(const struct cluster *cluster, struct restic *restic)
 	const struct backup_secrets *secrets = backup_secrets(&identity.secrets);
 	task_make(CONFINE_TMP, 01777, 0);
 	task_make(BACKUP_FOLDER, 0700, 0);
-	task_make(CACHE, 0700, READER_USER);
-	confinement.write = confinement.parks ? confinement.write : CACHE;
+	task_make(CACHES, 0700, 0);
+	if (!confinement.parks) {
+		confinement.write = restic_cache(restic->cache ? restic->cache : restic->site);
+		task_make(confinement.write, 0700, READER_USER);
+	}
 	/* One thread, and little memory: the node's first job is to serve files. Packs wait in TMPDIR. */
-	char *const environment[] = {"PATH=/usr/bin",
-				     "GOMAXPROCS=1",
-				     "GOGC=25",
-				     "RESTIC_PACK_SIZE=8",
-				     task_text("TMPDIR=%s", CONFINE_TMP),
-				     task_text("RESTIC_CACHE_DIR=%s%s", confinement.write,
-					       confinement.parks ? "/cache" : ""),
-				     task_text("RESTIC_REPOSITORY=%s", repository),
-				     task_text("RESTIC_PASSWORD=%s", secrets->password),
-				     task_text("RESTIC_REST_USERNAME=%s", secrets->user),
-				     task_text("RESTIC_REST_PASSWORD=%s", secrets->secret),
-				     task_text("AWS_ACCESS_KEY_ID=%s", secrets->user),
-				     task_text("AWS_SECRET_ACCESS_KEY=%s", secrets->secret),
-				     NULL};
+	char *const environment[] = {
+		"PATH=/usr/bin",
+		"GOMAXPROCS=1",
+		"GOGC=25",
+		restic->limited ? task_text("GOMEMLIMIT=%lu", memory / 4 * 3) : "GOMEMLIMIT=off",
+		"RESTIC_PACK_SIZE=8",
+		task_text("TMPDIR=%s", CONFINE_TMP),
+		task_text("RESTIC_CACHE_DIR=%s%s", confinement.write,
+			  confinement.parks ? "/cache" : ""),
+		task_text("RESTIC_REPOSITORY=%s", backup_repository(cluster, restic->site)),
+		task_text("RESTIC_PASSWORD=%s", secrets->password),
+		task_text("RESTIC_REST_USERNAME=%s", secrets->user),
+		task_text("RESTIC_REST_PASSWORD=%s", secrets->secret),
+		task_text("AWS_ACCESS_KEY_ID=%s", secrets->user),
+		task_text("AWS_SECRET_ACCESS_KEY=%s", secrets->secret),
+		NULL};
 	if (backup_is_sftp(cluster))
 		argv[count++] = ssh_option(cluster, secrets->ssh_key, &confinement);
 	memcpy(argv + count, restic->word, sizeof(restic->word));
@@ -135,88 +195,32 @@ int restic_try(const struct cluster *cluster, struct restic *restic)
 				     .context = &confinement});
 	close(messages[1]);
 	close(null);
-	read_messages(messages[0], pid, restic);
+	if (pid < 0)
+		fatal("start restic");
+	const int code = await_end(&(struct limit){pid, memory}, messages[0], restic);
 	for (size_t i = 0; i < 2 && confinement.read[i]; i++)
 		unlink(confinement.read[i]);
-	const int code = subprocess_wait(pid);
 	return code != 0 && strstr(restic->said, "bucket does not exist") ? RESTIC_NO_REPOSITORY
 									  : code;
 }
 
-void restic_run(const struct cluster *cluster, struct restic *restic)
+void restic_expect(const struct restic *restic, int code)
 {
-	const int code = restic_try(cluster, restic);
-
 	if (code != 0)
 		fatalx("restic %s: %s (exit code %d)", restic->word[0], restic->said, code);
 }
 
-static bool parse_snapshot(char *id, struct snapshot *snapshot)
+void restic_run(const struct cluster *cluster, struct restic *restic)
 {
-	char *time = text_split(id), *bytes = text_split(time), *database = text_split(bytes),
-	     *tag = text_split(database);
-	struct moment moment;
-
-	tag[strspn(tag, SMALL_ALPHANUMERIC ".-:")] = '\0';
-	if (id[strspn(id, SMALL_ALPHANUMERIC)] || !moment_parse(time, 0, &moment))
-		return false;
-	*snapshot = (struct snapshot){
-		.id = task_text("%s", id),
-		.site = task_text("%s", strncmp(tag, SITE_TAG, strlen(SITE_TAG)) == 0
-						? tag + strlen(SITE_TAG)
-						: ""),
-		.time = moment.first,
-		.bytes = strtoull(bytes, NULL, 10),
-		.database = strcmp(database, "true") == 0};
-	return true;
+	restic_expect(restic, restic_try(cluster, restic));
 }
 
-size_t restic_snapshots(const struct cluster *cluster, const char *site, struct snapshot **all)
+FILE *restic_capture(struct restic *restic)
 {
-	static struct arena arena;
-	FILE *json = tmpfile();
-	char line[512];
-	size_t count = 0;
-	pid_t jq = -1;
+	FILE *file = tmpfile();
 
-	if (!json)
+	if (!file)
 		fatal("make a temporary file");
-	/* jq holds the whole list in memory, which is too much for a thousand sites. */
-	const char *tag = *site ? task_text("--tag=" SITE_TAG "%s", site) : "--tag=cluster";
-	restic_run(cluster, &(struct restic){{"snapshots", "--json", "--no-lock", tag},
-					     .output = fileno(json)});
-	lseek(fileno(json), 0, SEEK_SET);
-	FILE *lines = fdopen(
-		subprocess_open(
-			&(struct subprocess){
-				.argv = (char *[]){"/usr/bin/jq", "-r", SNAPSHOT_LINES, NULL},
-				.input = fileno(json),
-				.prepare = confine,
-				.context = &(struct confinement){.parks = false}},
-			&jq),
-		"r");
-	for (*all = NULL; lines && fgets(line, sizeof(line), lines);) {
-		*all = text_allocated(arena_grow(&arena, *all, count, sizeof(**all)));
-		count +=
-			parse_snapshot(line, *all + count) && strcmp((*all)[count].site, site) == 0;
-	}
-	if (!lines || fclose(lines) != 0 || fclose(json) != 0 || subprocess_wait(jq) != 0)
-		fatalx("cannot read restic's list of snapshots");
-	return count;
-}
-
-struct snapshot restic_find(const struct cluster *cluster, const char *site, time_t as_of)
-{
-	struct snapshot *all = NULL, found = {0};
-	const size_t count = restic_snapshots(cluster, site, &all);
-	char time[MOMENT_BYTES];
-
-	for (size_t i = 0; i < count; i++)
-		if (all[i].time <= as_of && all[i].time >= found.time)
-			found = all[i];
-	if (!found.id)
-		fatalx("found no such backup of %s; `supervisor backup list %s` shows them",
-		       *site ? site : "the cluster", site);
-	log_info("fetching the backup of %s", moment_text(found.time, time));
-	return found;
+	restic->output = fileno(file);
+	return file;
 }

@@ -1,28 +1,27 @@
-/*
- * Runs restic, in a task (task.h). The snapshots have these tags and paths:
- *
- *   site:NAME            /data/NAME
- *   site:NAME, database  also /data/.backup/NAME.sql.gz
- *   cluster              certificates, SSH host key, users' services and profiles, and /tmp/settings
- *                        with cluster.conf and the secrets; client/rebuild.py reads these
- */
+/* Runs restic in its sandbox (confine.h), in a task (task.h). */
 #ifndef SUPERVISOR_SERVICES_BACKUP_RESTIC_H
 #define SUPERVISOR_SERVICES_BACKUP_RESTIC_H
 
-#include <time.h>
+#include <stdio.h>
 
 #include "services/backup/confine.h"
 #include "services/backup/task.h"
 
-#define BACKUP_FOLDER DATA "/.backup"
-#define DUMP_PATH     BACKUP_FOLDER "/%s.sql.gz"
-#define RESTIC_WORDS  24
+#define RESTIC_WORDS 200
 
-enum { RESTIC_INCOMPLETE = 3, RESTIC_NO_REPOSITORY = 10, RESTIC_LOCKED = 11 };
+enum {
+	RESTIC_INCOMPLETE = 3,
+	RESTIC_NO_REPOSITORY = 10,
+	RESTIC_LOCKED = 11,
+	RESTIC_NO_MEMORY = 137 /* killed, by the limit or by the kernel */
+};
 
 struct restic {
 	const char *word[RESTIC_WORDS];
+	const char *site;		/* whose repository (repository.h); NULL: the main one */
 	struct confinement confinement; /* the first two paths to read are restic.c's */
+	const char *cache;		/* its name, if that is not `site` */
+	bool limited;			/* it is killed above backup_memory() */
 	int output;			/* 0: discarded */
 	char said[600];			/* the result: its first messages, as one line */
 	bool only_vanished;		/* each message is of a file that was deleted meanwhile */
@@ -30,20 +29,15 @@ struct restic {
 
 /* That there is a repository, and the program. */
 void restic_require(const struct cluster *cluster);
+/* The directory of a repository's cache. */
+const char *restic_cache(const char *site);
+void restic_add(struct restic *restic, const char *word);
 /* Returns the exit code. */
 int restic_try(const struct cluster *cluster, struct restic *restic);
+/* Ends the task unless the code is 0. */
+void restic_expect(const struct restic *restic, int code);
 void restic_run(const struct cluster *cluster, struct restic *restic);
-
-struct snapshot {
-	const char *id, *site; /* site "": of the cluster */
-	time_t time;
-	uint64_t bytes;
-	bool database;
-};
-
-/* Those of one site ("": of the cluster), the oldest first. Returns how many. */
-size_t restic_snapshots(const struct cluster *cluster, const char *site, struct snapshot **all);
-/* The last one that is not later than `as_of`. */
-struct snapshot restic_find(const struct cluster *cluster, const char *site, time_t as_of);
+/* Directs the output of the next run into a temporary file. rewind(3) it afterwards. */
+FILE *restic_capture(struct restic *restic);
 
 #endif

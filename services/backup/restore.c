@@ -11,8 +11,10 @@
 #include "services/backup/changeover.h"
 #include "services/backup/clone.h"
 #include "services/backup/kept.h"
+#include "services/backup/proof.h"
+#include "services/backup/purged.h"
 #include "services/backup/request.h"
-#include "services/backup/restic.h"
+#include "services/backup/snapshot.h"
 #include "services/backup/site_database.h"
 #include "services/database/feature.h"
 #include "services/database/name.h"
@@ -38,52 +40,24 @@ static void require_room(uint64_t bytes)
 		       bytes >> 20, free_bytes >> 20);
 }
 
-/* For restic's patterns. */
-static const char *escaped(const char *name)
-{
-	const char *pattern = "";
-
-	for (; *name; name++)
-		pattern = task_text("%s%s%c", pattern, strchr("*?[\\", *name) ? "\\" : "", *name);
-	return pattern;
-}
-
-/* A directory of the snapshot, or `only` one entry of it, into NEXT/files. */
-static void fetch_files(const struct cluster *cluster, const char *id, const char *directory,
-			const char *only, const char *next)
-{
-	struct restic restic = {.word = {"restore", "--sparse", "--exclude-xattr=*",
-					 task_text("%s:%s", id, directory),
-					 task_text("--target=%s/files", next),
-					 only ? task_text("--include=/%s", escaped(only)) : NULL},
-				.confinement = {.write = next, .parks = true}};
-
-	restic_run(cluster, &restic);
-	if (only && !task_exists(task_text("%s/files/%s", next, only)))
-		fatalx("found no %s/%s in that backup", directory, only);
-}
-
 static void fetch(const struct cluster *cluster, const struct request *request, bool database,
 		  const char *next)
 {
-	const struct snapshot snapshot = restic_find(cluster, request->source, request->as_of);
+	const struct snapshot snapshot = snapshot_find(cluster, request);
 	char *directory = task_text(DATA "/%s/%s", request->source, request->path),
 	     *last = strrchr(directory, '/');
 
 	*last++ = '\0';
+	proof_clean();
 	if (database && !snapshot.database)
 		fatalx("that backup has no database: choose another with --as-of, or only the "
 		       "files with --path=/");
 	if (request->files && !*last && !request->force)
 		require_room(snapshot.bytes);
 	if (request->files)
-		fetch_files(cluster, snapshot.id, directory, *last ? last : NULL, next);
+		snapshot_fetch_files(cluster, &snapshot, directory, *last ? last : NULL, next);
 	if (database)
-		restic_run(cluster,
-			   &(struct restic){
-				   {"dump", snapshot.id, task_text(DUMP_PATH, request->source)},
-				   .output = open("next/" STATE_DUMP,
-						  O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)});
+		snapshot_fetch_dump(cluster, &snapshot, "next/" STATE_DUMP);
 }
 
 static void copy(const struct request *request, bool database, const char *next)
@@ -184,19 +158,20 @@ static int install_key(void *owner, int fd, const char *name, int depth)
 
 void request_keys(struct worker_context *context, const struct request *request)
 {
-	const struct snapshot snapshot = restic_find(context->cluster, "", request->as_of);
+	const struct snapshot snapshot = snapshot_find(context->cluster, request);
 	int data = task_open(DATA);
 
 	task_lock(JOB_CLUSTER, true);
 	changeover_enter(JOB_CLUSTER, false);
 	task_make("next", 0700, PARKED_USER);
-	fetch_files(context->cluster, snapshot.id, DATA, NULL,
-		    RESTORE_FOLDER "/" JOB_CLUSTER "/next");
+	snapshot_fetch_files(context->cluster, &snapshot, DATA, NULL,
+			     RESTORE_FOLDER "/" JOB_CLUSTER "/next");
 	task_sync();
 	const int files = task_open("next/files");
 	if (install_key(&data, files, CERTIFICATES, 0) < 0 ||
 	    install_key(&data, files, SSH_KEYS, 0) < 0)
 		fatal("install the keys");
+	purged_install("next/files");
 	task_remove("next");
 	task_sync();
 	answer_line("the keys are restored; reboot each web and php node in turn, which may have "

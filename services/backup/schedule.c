@@ -1,195 +1,274 @@
 #include "services/backup/schedule.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "services/backup/changeover.h"
-#include "services/backup/jobs.h"
+#include "services/backup/digest.h"
 #include "services/backup/task.h"
 #include "services/database/client.h"
+#include "services/monitor/text.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/base/subprocess.h"
+#include "src/kernel/meminfo.h"
 #include "src/worker/metrics.h"
 #include "src/worker/worker.h"
 
-#define CHECK_LIMIT_S  ((time_t)8 * 3600) /* longer than any other, so it is the last */
-#define REASONS_SHOWN  3
-#define ALARM_FAILURES 2
-#define CHECK_FAILURES 5 /* by then the lock of a dead node has expired */
+#define LONG_JOB_MS 15000
+#define DIGEST_MS   60000
 
-const char *schedule_job(const struct cluster *cluster, size_t index)
+/* NULL: its site has been removed. */
+static struct queue_entry *entry_of(const struct schedule *s, const struct lane *lane)
 {
-	if (!backup_settings(cluster)->repository || index > cluster->share_count + 1)
-		return NULL;
-	return index == 0		      ? JOB_CLUSTER
-	       : index > cluster->share_count ? JOB_CHECK
-					      : cluster->share[index - 1].name;
+	for (size_t i = 0; i < s->queue.count; i++)
+		if (strcmp(s->queue.entry[i].job.name, lane->entry.job.name) == 0)
+			return &s->queue.entry[i];
+	return NULL;
 }
 
-const char *schedule_title(const char *job)
+/* An operator may have asked for the job again since its start. */
+static void remember(const struct schedule *s, const struct lane *lane)
 {
-	return *job != '_' ? job : strcmp(job, JOB_CHECK) == 0 ? "(check)" : "(settings)";
+	struct queue_entry *entry = entry_of(s, lane);
+
+	if (!entry)
+		return;
+	const time_t wanted = entry->record.wanted;
+	entry->record = lane->entry.record;
+	entry->record.wanted = wanted;
 }
 
-static bool has_data(const struct cluster_share *site)
+static void load(struct schedule *s, const struct cluster *cluster)
 {
-	return site->suspended != SITE_EMPTY;
+	struct queue *queue = &s->queue;
+
+	free(queue->entry);
+	queue->count = job_count(cluster);
+	queue->entry = text_allocated(calloc(queue->count + 1, sizeof(*queue->entry)));
+	queue->hour = backup_settings(cluster)->hour;
+	for (size_t i = 0; i < queue->count; i++) {
+		struct queue_entry *e = &queue->entry[i];
+		e->job = job_at(cluster, i);
+		record_read(cluster, e->job.name, &e->record);
+		if (e->record.known)
+			continue;
+		e->record.known = time(NULL);
+		s->unrecorded |= !record_write(cluster, e->job.name, &e->record);
+	}
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid)
+			remember(s, &s->lane[i]);
+	s->is_loaded = true;
+	s->digest_ms = 0;
 }
 
-bool schedule_is_possible(const struct cluster *cluster, const char *job)
+static void start(struct schedule *s, const struct cluster *cluster, struct lane *lane,
+		  const struct queue_entry *entry)
 {
-	const struct cluster_share *site = cluster_find_share(cluster, job);
-
-	if (site)
-		return has_data(site) && !changeover_is_unfinished(job);
-	return *job == '_' && cluster_any_site(cluster, has_data);
-}
-
-static time_t limit_of(const char *job, const struct record *record)
-{
-	return strcmp(job, JOB_CHECK) == 0 ? CHECK_LIMIT_S : record_limit_s(record);
-}
-
-static void start(struct schedule *s, const struct cluster *cluster, bool is_new)
-{
-	const bool wanted = record_is_wanted(&s->record);
+	const bool wanted = record_is_wanted(&entry->record);
+	const bool is_new = !s->queue.entry[0].record.good;
+	struct record interrupted = entry->record;
 	int messages[2];
 
 	if (pipe2(messages, O_CLOEXEC | O_NONBLOCK) < 0)
 		fatal("make a pipe");
 	/* A job that ends this service, as by its need of memory, must let the others go first. */
-	struct record interrupted = s->record;
 	interrupted.failed = time(NULL);
-	interrupted.failures++;
-	if (!s->record.failures)
+	if (!interrupted.failures++)
 		snprintf(interrupted.reason, sizeof(interrupted.reason), "running, or interrupted");
-	record_write(cluster, s->job, &interrupted);
-	s->record.begun = wanted && s->record.wanted > time(NULL) ? s->record.wanted : time(NULL);
-	s->started_ms = loop_now_ms();
-	s->end_ms = s->started_ms + (uint64_t)limit_of(s->job, &s->record) * 1000;
-	s->pid = task_fork();
-	if (s->pid == 0) {
+	record_write(cluster, entry->job.name, &interrupted);
+	*lane = (struct lane){.entry = *entry,
+			      .begun = MAX(time(NULL), wanted ? entry->record.wanted : 0),
+			      .started_ms = loop_now_ms(),
+			      .digest = s->digest,
+			      .messages = messages[0]};
+	lane->pid = task_fork();
+	if (lane->pid == 0) {
 		dup2(messages[1], STDERR_FILENO);
-		job_run(cluster, s->job, is_new || wanted);
-		exit(0);
+		exit(job_run(cluster, &entry->job, is_new || wanted));
 	}
 	close(messages[1]);
-	s->messages = messages[0];
 }
 
-static void print_alarm(FILE *alarm, const char *job, const struct record *record, size_t *shown)
+static void end(struct lane *lane)
 {
-	const time_t failures = strcmp(job, JOB_CHECK) == 0 ? CHECK_FAILURES : ALARM_FAILURES;
-
-	if (*job == '_' && record->failures >= failures)
-		fprintf(alarm, "; the job %s fails", schedule_title(job));
-	else if (record_is_overdue(record, time(NULL)))
-		fprintf(alarm, "; %s has had no good backup for %d hours", schedule_title(job),
-			RECORD_OVERDUE_HOURS);
-	else
-		return;
-	if (record->reason[0] && ++*shown <= REASONS_SHOWN)
-		fprintf(alarm, " (%s)", record->reason);
+	task_kill(lane->pid);
+	close(lane->messages);
+	job_clean(&lane->entry.job);
+	lane->pid = 0;
 }
 
-void schedule_look(struct schedule *s, const struct cluster *cluster, FILE *alarm)
+/* That is no failure. The record comes first: once the job is dead, a purge may remove it. */
+static void postpone(const struct cluster *cluster, struct lane *lane)
 {
-	const time_t now = time(NULL);
-	FILE *published = metrics_begin();
-	const char *job = NULL;
-	time_t best = 0;
-	size_t shown = 0;
-	int lock = -1;
-	const uint32_t hour = backup_settings(cluster)->hour;
-	bool is_new = true, finished = !s->pid;
-
-	for (size_t i = 0; now >= CLOCK_SET_S && (job = schedule_job(cluster, i)); i++) {
-		struct record record;
-		record_read(cluster, job, &record);
-		if (s->pid && strcmp(job, s->job) == 0)
-			record = s->record;
-		if (!record.known) {
-			record.known = now;
-			s->unrecorded |= !record_write(cluster, job, &record);
-		}
-		is_new &= !record.good;
-		finished &= !record.failures && !record_is_due(&record, now, hour);
-		print_alarm(alarm, job, &record, &shown);
-		if (*job != '_') {
-			metrics_put_site("backup_timestamp_seconds", job, (uint64_t)record.good);
-			fprintf(published, "# %s %ld\n", job, record.good);
-		}
-		const time_t place = record_is_wanted(&record) && record.failures < 2
-					     ? 0
-					     : limit_of(job, &record);
-		if (s->pid || (lock >= 0 && place >= best) || !record_is_due(&record, now, hour))
-			continue;
-		const int own = task_lock(job, false);
-		if (own < 0 || (!schedule_is_possible(cluster, job) && close(own) == 0))
-			continue;
-		if (lock >= 0)
-			close(lock);
-		lock = own;
-		best = place;
-		s->record = record;
-		snprintf(s->job, sizeof(s->job), "%s", job);
-	}
-	metrics_publish();
-	s->finished_night = finished ? record_night(now, hour) : 0;
-	if (s->unrecorded || (now < CLOCK_SET_S && schedule_job(cluster, 0)))
-		fputs(s->unrecorded ? "; the results cannot be written to the disk"
-				    : "; the clock is not set",
-		      alarm);
-	if (lock >= 0) {
-		start(s, cluster, is_new);
-		close(lock);
-	}
+	log_info("%s: postponed", lane->entry.job.name);
+	record_write(cluster, lane->entry.job.name, &lane->entry.record);
+	end(lane);
 }
 
-bool schedule_is_finished(const struct schedule *s, const struct cluster *cluster)
+static void finish(struct schedule *s, const struct cluster *cluster, struct lane *lane, int status)
 {
-	return s->finished_night &&
-	       s->finished_night == record_night(time(NULL), backup_settings(cluster)->hour);
-}
+	const struct job *job = &lane->entry.job;
+	struct record *record = &lane->entry.record;
+	const time_t took_s = (time_t)(loop_now_ms() - lane->started_ms) / 1000;
+	const bool warns = WIFEXITED(status) && WEXITSTATUS(status) == JOB_WARNS;
+	char said[sizeof(record->reason)];
 
-void schedule_stop(struct schedule *s)
-{
-	if (!s->pid)
-		return;
-	task_kill(s->pid);
-	close(s->messages);
-	job_clean(s->job);
-	s->pid = 0;
-}
-
-bool schedule_collect(struct schedule *s, const struct cluster *cluster)
-{
-	struct record *record = &s->record;
-	const time_t took_s = (time_t)(loop_now_ms() - s->started_ms) / 1000;
-	int status = -1;
-
-	if (!s->pid || (waitpid(s->pid, &status, WNOHANG) == 0 && loop_now_ms() < s->end_ms))
-		return false;
-	client_read_messages(s->messages, record->reason, sizeof(record->reason));
-	schedule_stop(s);
-	if (status != 0 && !WIFEXITED(status))
-		snprintf(record->reason, sizeof(record->reason), "it was stopped after %ld s",
-			 took_s);
-	log_info("%s: %s after %ld s. %s", schedule_title(s->job), status ? "failed" : "done",
-		 took_s, record->reason);
-	if (status == 0) {
-		record->good = record->begun;
+	client_read_messages(lane->messages, said, sizeof(said));
+	end(lane);
+	if (!WIFEXITED(status))
+		snprintf(said, sizeof(said), "it was stopped after %ld s", took_s);
+	text_format(record->reason, sizeof(record->reason), "%s%s", warns ? JOB_WARNING : "", said);
+	record->begun = lane->begun;
+	if (status == 0 || warns) {
+		record->good = lane->begun;
 		record->took_s = took_s;
 		record->failures = 0;
 	} else {
 		record->failed = time(NULL);
 		record->failures++;
 	}
-	s->unrecorded = !record_write(cluster, s->job, record);
-	return !s->unrecorded;
+	if (job->kind == JOB_SAVES_SETTINGS)
+		s->saved_digest = lane->digest;
+	log_info("%s: %s%s after %ld s. %s", job_title(job),
+		 job->kind == JOB_PROVES ? "proof " : "", record->failures ? "failed" : "done",
+		 took_s, record->reason);
+	remember(s, lane);
+	s->unrecorded = !record_write(cluster, job->name, record);
+}
+
+/* Returns whether the job has ended. */
+static bool collect(struct schedule *s, const struct cluster *cluster, struct lane *lane)
+{
+	const uint64_t end_ms = lane->started_ms + (uint64_t)queue_limit_s(&lane->entry) * 1000;
+	int status = -1;
+
+	if (waitpid(lane->pid, &status, WNOHANG) != 0 || loop_now_ms() >= end_ms)
+		finish(s, cluster, lane, status);
+	else if (task_is_claimed(lane->entry.job.subject) || !entry_of(s, lane))
+		postpone(cluster, lane);
+	return !lane->pid;
+}
+
+static bool has_memory(const struct cluster *cluster)
+{
+	uint64_t total = 0, available = 0;
+
+	return meminfo_read("/proc/meminfo", &total, &available) &&
+	       available >= backup_memory(cluster);
+}
+
+/*
+ * A free lane, or one whose job must give way. NULL: this job must wait. Only first tries take both
+ * lanes, so sites that always fail cannot fill them.
+ */
+static struct lane *lane_for(struct schedule *s, const struct queue_entry *entry, bool is_roomy)
+{
+	const enum queue_rank rank = queue_rank(entry);
+	struct lane *unused = NULL, *lowest = NULL;
+
+	for (struct lane *lane = s->lane; lane < s->lane + SCHEDULE_LANES; lane++) {
+		const enum queue_rank other = queue_rank(&lane->entry);
+		if (!lane->pid)
+			unused = lane;
+		else if (strcmp(lane->entry.job.subject, entry->job.subject) == 0)
+			return other == QUEUE_UPKEEP && rank > other ? lane : NULL;
+		else if (rank == QUEUE_UPKEEP || (rank == QUEUE_RETRY && other == rank))
+			return NULL;
+		else if (!lowest || other < queue_rank(&lowest->entry))
+			lowest = lane;
+	}
+	if (!lowest || (unused && is_roomy))
+		return unused;
+	return queue_rank(&lowest->entry) < rank ? lowest : NULL;
+}
+
+static bool start_next(struct schedule *s, const struct cluster *cluster)
+{
+	const bool is_roomy = schedule_running(s) && has_memory(cluster);
+
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid && loop_now_ms() - s->lane[i].started_ms < LONG_JOB_MS)
+			return false;
+	for (size_t i = 0; i < s->queue.count; i++) {
+		struct queue_entry *e = &s->queue.entry[i];
+		const struct cluster_share *site = cluster_find_share(cluster, e->job.subject);
+		/* A rebuild has many empty sites, and each would cost a round of the loop below. */
+		e->blocked = !lane_for(s, e, is_roomy) || (site && site->suspended == SITE_EMPTY);
+	}
+	for (struct queue_entry *e = NULL; (e = queue_next(&s->queue, time(NULL)));
+	     e->blocked = true) {
+		struct lane *lane = lane_for(s, e, is_roomy);
+		if (!lane || task_is_claimed(e->job.subject) || !job_is_possible(cluster, &e->job))
+			continue;
+		if (lane->pid) {
+			postpone(cluster, lane);
+			return true; /* its processes keep their lock for another moment */
+		}
+		const int lock = task_lock(e->job.subject, false);
+		if (lock < 0)
+			continue;
+		start(s, cluster, lane, e);
+		close(lock);
+		return true;
+	}
+	return false;
+}
+
+bool schedule_step(struct schedule *s, const struct cluster *cluster)
+{
+	if (time(NULL) < CLOCK_SET_S)
+		return false;
+	bool changed = unlink(SCHEDULE_CHANGED) == 0 || !s->is_loaded;
+	if (changed)
+		load(s, cluster);
+	if (s->queue.count && loop_now_ms() >= s->digest_ms) {
+		s->digest = digest_of_settings();
+		s->digest_ms = loop_now_ms() + DIGEST_MS;
+	}
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		changed |= s->lane[i].pid && collect(s, cluster, &s->lane[i]);
+	s->queue.settings_changed = s->digest != s->saved_digest;
+	return start_next(s, cluster) || changed;
+}
+
+void schedule_report(const struct schedule *s, const struct cluster *cluster, FILE *alarm)
+{
+	FILE *published = metrics_begin();
+
+	for (size_t i = 0; i < s->queue.count; i++) {
+		const struct queue_entry *e = &s->queue.entry[i];
+		if (e->job.kind != JOB_SAVES_SITE)
+			continue;
+		metrics_put_site("backup_timestamp_seconds", e->job.name, (uint64_t)e->record.good);
+		fprintf(published, "# %s %ld\n", e->job.name, e->record.good);
+	}
+	metrics_publish();
+	queue_print_alarms(&s->queue, time(NULL), alarm);
+	if (s->unrecorded)
+		fputs("; the results cannot be written to the disk", alarm);
+	if (time(NULL) < CLOCK_SET_S && job_count(cluster))
+		fputs("; the clock is not set", alarm);
+}
+
+const struct job *schedule_running(const struct schedule *s)
+{
+	const struct lane *oldest = NULL;
+
+	for (const struct lane *lane = s->lane; lane < s->lane + SCHEDULE_LANES; lane++)
+		if (lane->pid && (!oldest || lane->started_ms < oldest->started_ms))
+			oldest = lane;
+	return oldest ? &oldest->entry.job : NULL;
+}
+
+void schedule_stop(struct schedule *s)
+{
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid)
+			end(&s->lane[i]);
+	s->is_loaded = false;
+	s->saved_digest = 0;
 }

@@ -1,35 +1,42 @@
-/* Runs the nightly jobs (jobs.h), one at a time. */
+/*
+ * Runs the nightly jobs in the order of the queue (queue.h).
+ *
+ * One runs at a time. If it takes long, the backups of the other sites pass it in a second lane.
+ * The records are kept in memory, so the end of a job reads no file of another one.
+ */
 #ifndef SUPERVISOR_SERVICES_BACKUP_SCHEDULE_H
 #define SUPERVISOR_SERVICES_BACKUP_SCHEDULE_H
 
-#include <stdio.h>
+#include "services/backup/queue.h"
 
-#include "services/backup/record.h"
+#define SCHEDULE_LANES 2
+/* A command creates this file when it has changed a record. */
+#define SCHEDULE_CHANGED "/tmp/records-changed"
+
+struct lane {
+	pid_t pid;		  /* of the job, and of its process group; 0: none runs */
+	struct queue_entry entry; /* as it was before */
+	time_t begun;
+	uint64_t started_ms, digest;
+	int messages;
+};
 
 /* All zero at first. */
 struct schedule {
-	pid_t pid; /* of the job, and of its process group; 0: none runs */
-	char job[NAME_BYTES];
-	struct record record;
-	uint64_t started_ms, end_ms;
-	int messages;
-	bool unrecorded;       /* the disk has refused a record */
-	time_t finished_night; /* all its jobs had succeeded at the last look; 0: look again */
+	struct queue queue;
+	struct lane lane[SCHEDULE_LANES];
+	bool is_loaded;	 /* the owner clears it when the records or the sites may have changed */
+	bool unrecorded; /* the disk has refused a record */
+	uint64_t digest, saved_digest, digest_ms; /* of the settings */
 };
 
-/* Starts the next job if none runs. Publishes the metrics, and prints "; PHRASE" for each alarm. */
-void schedule_look(struct schedule *schedule, const struct cluster *cluster, FILE *alarm);
-/* Whether a look, which reads the record of every site, would find nothing to do. */
-bool schedule_is_finished(const struct schedule *schedule, const struct cluster *cluster);
-/* Returns whether a job has ended, and the next may start at once. */
-bool schedule_collect(struct schedule *schedule, const struct cluster *cluster);
-/* Kills the job. It stays due. */
+/* Collects, stops and starts jobs. Returns whether there is something new to report. */
+bool schedule_step(struct schedule *schedule, const struct cluster *cluster);
+/* Publishes the metrics, and prints "; PHRASE" for each alarm. */
+void schedule_report(const struct schedule *schedule, const struct cluster *cluster, FILE *alarm);
+/* The job that has been running longest. NULL: none. */
+const struct job *schedule_running(const struct schedule *schedule);
+/* Kills the jobs. They stay due. */
 void schedule_stop(struct schedule *schedule);
-/* The job with that number, in the order of a night; NULL after the last. */
-const char *schedule_job(const struct cluster *cluster, size_t index);
-/* False for data that is about to be replaced, which must not become the latest backup. */
-bool schedule_is_possible(const struct cluster *cluster, const char *job);
-/* For messages. */
-const char *schedule_title(const char *job);
 
 #endif

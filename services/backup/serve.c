@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "services/backup/changeover.h"
+#include "services/backup/repository.h"
 #include "services/backup/request.h"
 #include "services/backup/schedule.h"
 #include "services/backup/task.h"
@@ -24,7 +25,7 @@
 #define LOOK_MS	     2000
 #define BUSY_LOOK_MS 500
 #define SETTLE_MS    10000 /* for the other node to kill its tasks, and for a takeover to end */
-#define SCHEDULE_MS  60000
+#define REPORT_MS    60000
 #define RECOVER_MS   600000
 #define COMMANDS_MAX 8
 
@@ -41,14 +42,8 @@ struct server {
 	size_t commands;
 	pid_t recovery;
 	bool active, stuck;
-	uint64_t held_ms, look_ms, recover_ms;
+	uint64_t held_ms, report_ms, recover_ms;
 };
-
-static void look_after(struct server *s, uint64_t ms)
-{
-	s->look_ms = loop_now_ms() + ms;
-	s->schedule.finished_night = 0;
-}
 
 static _Noreturn void run_command(struct server *s, int client)
 {
@@ -56,7 +51,7 @@ static _Noreturn void run_command(struct server *s, int client)
 		[ACTION_LIST] = request_list,	    [ACTION_NOW] = request_now,
 		[ACTION_RESTORE] = request_restore, [ACTION_UNDO] = request_restore,
 		[ACTION_CLONE] = request_restore,   [ACTION_KEYS] = request_keys,
-		[ACTION_PURGE] = request_purge};
+		[ACTION_PURGE] = request_purge,	    [ACTION_PROVE] = request_now};
 	const struct cluster_address *address = backup_address(s->context.cluster);
 	struct request request;
 	int output = -1, errors = -1;
@@ -111,7 +106,7 @@ static void collect_commands(struct server *s, bool kill_all)
 		/* Its other processes may hold the site's lock for another moment. */
 		if (status != 0)
 			s->recover_ms = MIN(s->recover_ms, loop_now_ms() + BUSY_LOOK_MS);
-		look_after(s, 0);
+		s->schedule.is_loaded = false;
 	}
 }
 
@@ -135,11 +130,11 @@ static void stand_by(struct server *s)
 	collect_commands(s, true);
 	if (s->recovery)
 		task_kill(s->recovery);
-	if (s->schedule.pid)
-		log_info("%s: left to the other node", schedule_title(s->schedule.job));
+	if (schedule_running(&s->schedule))
+		log_info("%s: left to the other node", job_title(schedule_running(&s->schedule)));
 	schedule_stop(&s->schedule);
 	s->recovery = 0;
-	look_after(s, 0);
+	s->report_ms = 0;
 	s->recover_ms = 0;
 	metrics_begin();
 	metrics_publish();
@@ -155,9 +150,7 @@ static void work(struct server *s)
 
 	if (s->recovery && waitpid(s->recovery, &status, WNOHANG) != 0) {
 		s->recovery = 0;
-		s->look_ms = 0;
-		if (s->stuck != (status != 0))
-			look_after(s, 0);
+		s->report_ms = 0;
 		s->stuck = status != 0;
 		if (s->stuck)
 			s->recover_ms = loop_now_ms() + SETTLE_MS;
@@ -167,11 +160,9 @@ static void work(struct server *s)
 		if ((s->recovery = task_fork()) == 0)
 			exit(!changeover_recover_all(s->context.cluster));
 	}
-	if (!s->commands && schedule_is_finished(&s->schedule, s->context.cluster))
+	if (!schedule_step(&s->schedule, s->context.cluster) && loop_now_ms() < s->report_ms)
 		return;
-	if (!schedule_collect(&s->schedule, s->context.cluster) && loop_now_ms() < s->look_ms)
-		return;
-	schedule_look(&s->schedule, s->context.cluster, buffer_begin(&phrases));
+	schedule_report(&s->schedule, s->context.cluster, buffer_begin(&phrases));
 	if (s->stuck)
 		fputs("; an interrupted restore cannot be undone, see `log backup`",
 		      phrases.stream);
@@ -179,10 +170,11 @@ static void work(struct server *s)
 	snprintf(alarm, sizeof(alarm), "%s%s", *phrases.text ? "backup:" : "",
 		 phrases.text + (*phrases.text != '\0'));
 	worker_alarm(alarm, false);
+	const struct job *job = schedule_running(&s->schedule);
 	/* client/routing.py looks for the first word. */
-	worker_status("active%s%s", s->schedule.pid ? ": " : "",
-		      s->schedule.pid ? schedule_title(s->schedule.job) : "");
-	s->look_ms = loop_now_ms() + (s->commands && !s->schedule.pid ? LOOK_MS : SCHEDULE_MS);
+	worker_status("active%s%s%s", job ? ": " : "",
+		      job && job->kind == JOB_PROVES ? "proof of " : "", job ? job_title(job) : "");
+	s->report_ms = loop_now_ms() + REPORT_MS;
 }
 
 /* A job's result belongs to the repository that it began with. */
@@ -194,7 +186,8 @@ static void reload(struct server *s)
 	const char *new = backup_settings(s->context.cluster)->repository;
 	if (!old || !new || strcmp(old, new) != 0)
 		schedule_stop(&s->schedule);
-	look_after(s, SETTLE_MS); /* for a new site's directory and database */
+	s->schedule.is_loaded = false;
+	repository_announce(s->context.cluster, s->context.self);
 }
 
 int backup_worker(int argc, char **argv)
@@ -210,10 +203,13 @@ int backup_worker(int argc, char **argv)
 	close(3); /* the socket again, as in sd_listen_fds(3) */
 	stand_by(&s);
 	worker_ready();
+	repository_announce(s.context.cluster, s.context.self);
 	for (;;) {
 		struct pollfd wait[] = {{signals, POLLIN, 0},
 					{s.commands < COMMANDS_MAX ? STDIN_FILENO : -1, POLLIN, 0}};
-		poll(wait, 2, s.commands || s.schedule.pid || s.recovery ? BUSY_LOOK_MS : LOOK_MS);
+		poll(wait, 2,
+		     s.commands || schedule_running(&s.schedule) || s.recovery ? BUSY_LOOK_MS
+									       : LOOK_MS);
 		const enum worker_order order = worker_order(signals);
 		if (order == WORKER_STOP)
 			return 0;
@@ -226,9 +222,7 @@ int backup_worker(int argc, char **argv)
 		collect_commands(&s, false);
 		if (s.active)
 			work(&s);
-		if (wait[1].revents) {
+		if (wait[1].revents)
 			accept_command(&s);
-			look_after(&s, 0);
-		}
 	}
 }

@@ -95,22 +95,47 @@ void task_sync(void)
 		fatal("write to the disks");
 }
 
-int task_lock(const char *site, bool wait)
+/* -1: it is taken, and `how` has LOCK_NB. */
+static int lock_file(const char *name, const char *ending, int how)
 {
 	char path[NAME_BYTES + 16];
 
-	snprintf(path, sizeof(path), "/tmp/%s.lock", site);
+	snprintf(path, sizeof(path), "/tmp/%s.%s", name, ending);
 	const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0)
-		fatal("open %s", path);
-	if (flock(fd, LOCK_EX | LOCK_NB) == 0)
+	if (fd >= 0 && flock(fd, how) == 0)
 		return fd;
-	if (!wait)
-		return tree_close(fd, -1);
-	log_info("waiting for another backup or restore of %s", site);
-	if (flock(fd, LOCK_EX) < 0)
+	if (errno != EWOULDBLOCK)
 		fatal("lock %s", path);
-	return fd;
+	return tree_close(fd, -1);
+}
+
+int task_lock(const char *site, bool wait)
+{
+	if (wait)
+		task_claim(site);
+	const int fd = lock_file(site, "lock", LOCK_EX | LOCK_NB);
+	if (fd >= 0 || !wait)
+		return fd;
+	log_info("waiting for another command that works on %s", site);
+	return lock_file(site, "lock", LOCK_EX);
+}
+
+void task_claim(const char *subject)
+{
+	lock_file(subject, "claim", LOCK_SH);
+	lock_file(subject, "job", LOCK_SH);
+}
+
+void task_begin_job(const char *subject)
+{
+	lock_file(subject, "job", LOCK_EX);
+}
+
+bool task_is_claimed(const char *subject)
+{
+	const int fd = lock_file(subject, "claim", LOCK_EX | LOCK_NB);
+
+	return fd < 0 || tree_close(fd, 0);
 }
 
 const struct cluster_share *task_site(const struct cluster *cluster, const char *name)

@@ -22,12 +22,19 @@ void task_write(const char *path, const char *text, mode_t mode);
 char *task_read(const char *path);
 /* All earlier changes are on both disks. */
 void task_sync(void);
-/* One task at a time works on a site. The lock ends with the descriptor. -1: it is taken. */
+/*
+ * One task at a time works on a site. The lock ends with the descriptor. -1: it is taken. A task
+ * that waits also claims the site.
+ */
 int task_lock(const char *site, bool wait);
+/* Returns when the service has stopped the job (jobs.h) with that subject, until this task ends. */
+void task_claim(const char *subject);
+void task_begin_job(const char *subject);
 const struct cluster_share *task_site(const struct cluster *cluster, const char *name);
 
 /* For the service. Returns 0 in the new task, which leads a process group. */
 pid_t task_fork(void);
+bool task_is_claimed(const char *subject);
 /* With all its processes. It may have ended. */
 void task_kill(pid_t pid);
 

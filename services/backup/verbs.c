@@ -31,6 +31,7 @@ static int send_request(const struct client_options *options, struct request *re
 
 	request->json = options->json;
 	request->force = options->force;
+	request->purged = options->purged;
 	fflush(stdout);
 	if (fd < 0 ||
 	    socket_send_with(fd, request, sizeof(*request), STDOUT_FILENO) != sizeof(*request) ||
@@ -85,8 +86,11 @@ int cmd_backup(int argc, char **argv)
 		return EXIT_USAGE;
 	if (options.arguments > 0 && strcmp(options.argument[0], "now") == 0)
 		request.action = ACTION_NOW;
+	else if (options.arguments == 2 && strcmp(options.argument[0], "prove") == 0)
+		request.action = ACTION_PROVE;
 	else if (options.arguments > 0 && strcmp(options.argument[0], "list") != 0)
-		return usage_error(argv[0], "found %s, expected list or now", options.argument[0]);
+		return usage_error(argv[0], "found %s, expected list, now or prove SITE",
+				   options.argument[0]);
 	return send_request(&options, &request);
 }
 

@@ -37,6 +37,7 @@ static const struct option options[] = {
 	{"--path", "PATH", NULL, PLACE(path), "only this file or directory; / for all files"},
 	{"--pause", "SECONDS", NULL, PLACE(for_client), "time for a load balancer to notice (60)"},
 	{"--profile", "NAME", NULL, PLACE(profile), "use the services of this profile"},
+	{"--purged", NULL, NULL, PLACE(purged), "use the backups of a purged site of this name"},
 	{"--replace", NULL, NULL, PLACE(replace), "remove the files that are there"},
 	{"--restore", "REPOSITORY", NULL, PLACE(for_client), "take all sites from these backups"},
 	{"--since", "TIME", NULL, PLACE(since), "only lines from this time in UTC, or age (2h)"},

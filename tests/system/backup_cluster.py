@@ -67,11 +67,18 @@ class Hosting(ProcessCluster):
 
     def age_record(self, job, hours, failures=0):
         then = int(time.time()) - hours * 3600
-        for path in self.data.glob(f".backup/*/{job}"):
+        for path in self.data.glob(f".backup/{'?' * 32}/{job}"):
             path.write_text(f"{then} {then} 1 {int(time.time())} {then} {failures} ")
+        self.jobs()  # after a command, the service reads its records again
 
-    def restic(self, *words):
-        return subprocess.check_output(["restic", "--no-cache", "-r", self.directory / "rest/hosting", *words], text=True, errors="replace",
+    def repository(self, site=None):
+        return self.directory / "rest/hosting" / (f"site-{site}" if site else "")
+
+    def backups(self, site, *options):
+        return self.ask(self.active(), "backup", "list", site, *options)
+
+    def restic(self, *words, site=None):
+        return subprocess.check_output(["restic", "--no-cache", "-r", self.repository(site), *words], text=True, errors="replace",
                                        env={**os.environ, **peers.RESTIC_ENVIRONMENT})
 
     @contextlib.contextmanager

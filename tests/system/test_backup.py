@@ -24,7 +24,7 @@ def test_the_first_backup_creates_the_repository_and_needs_no_command(h):
 
 def test_no_record_is_read_between_the_nights(h):
     """Each minute the service read a file for each site."""
-    record, = h.data.glob(f".backup/*/{B}")
+    record, = h.data.glob(f".backup/{'?' * 32}/{B}")
 
     def stays_unread():
         os.utime(record, (0, time.time()))
@@ -111,7 +111,8 @@ def test_a_link_swapped_in_during_a_backup_leads_to_no_other_site(h):
     said = h.run("backup", "now", code=1)
     thread.join()
     assert "d/secret: permission denied" in said and f"{B}: saved" in said
-    assert "d/secret" not in h.restic("ls", "latest", f"--tag=site:{A}")
+    assert "d/secret" not in h.restic("ls", "latest", site=A)
+    assert h.backups(A)[-1]["incomplete"]
 
 
 def test_a_broken_view_is_named_and_stops_no_backup(h):
@@ -171,21 +172,21 @@ def test_keys_are_restored(h):
 
 def test_old_backups_are_pruned_by_the_rule(h):
     for day in ("01", "02", "03"):
-        h.restic("backup", "--host=testing", f"--tag=site:{B},database", f"--time=2020-01-{day} 12:00:00", h.directory / "passwd")
+        h.restic("backup", "--host=testing", f"--tag=site:{B},database", f"--time=2020-01-{day} 12:00:00", h.directory / "passwd", site=B)
     recent = [row["time"] for row in h.ask(h.active(), "backup", "list", B)][3:]
     h.change("^", f"backup-keep = {len({time[:4] for time in recent}) + 1} yearly\n")
-    h.age_record("_check", 24)
-    wait_for("the prune", lambda: [row["time"] for row in h.ask(h.active(), "backup", "list", B)] == ["2020-01-03T12:00:00Z", *recent], 120)
+    h.run("backup", "prove", B)
+    assert [row["time"] for row in h.backups(B)] == ["2020-01-03T12:00:00Z", *recent]
 
 
 def test_an_append_only_repository_works_and_keeps_its_history(h):
     with peers.running(peers.rest_server(h.directory / "rest", f"{OUTSIDE}:8001", "--append-only")):
-        wait_for("the end of the prune", lambda: not h.jobs()["(check)"]["failures"])
         h.change("(?s)backup-keep = . yearly(.*):8000", r"backup-keep = 1 daily\1:8001")
-        wait_for("the advice", lambda: "needs `backup-keep = all`" in h.jobs()["(check)"]["note"], 120)
+        assert "needs `backup-keep = all`" in h.run("backup", "prove", B)
+        wait_for("the alarm", lambda: f"the repository of {B} fails" in h.run("why"))
         h.change("1 daily", "all")
-        h.age_record("_check", 24)
-        wait_for("a good check", lambda: h.jobs()["(check)"]["last_good"] >= h.time, 120)
+        assert h.run("backup", "prove", B) == f"{B}: proved\n"
+        h.wait_saved()
         h.run("restore", A, "--as-of", h.time, "--suspended", "--yes")
         assert h.state() == h.good and "2020-01-03" in h.run("backup", "list", B)
         assert h.get(A)[0] == 503
@@ -205,7 +206,6 @@ def test_sftp_needs_the_servers_key_and_failing_backups_raise_an_alarm(h):
         h.change("backup = .*", f"backup = sftp://vault@{OUTSIDE}:2222/{h.directory}/vault\nbackup-host-key = {wrong}")
         assert re.search("HOST IDENTIFICATION", h.run("backup", "now", code=1))
         h.age_record(B, 37)
-        h.jobs()
         wait_for("the alarm", lambda: f"{B} has had no good backup for 36 hours" in h.run("why"))
         assert f"{A} has had" not in h.run("why")
         h.change("backup-host-key = .*", f"backup-host-key = {OUTSIDE} {right}")

@@ -109,9 +109,10 @@ def test_a_backup_continues_when_its_node_dies_and_a_person_is_told_once(hosting
         wait_for("the status page", lambda: "No problems" in page())
         (hosting.cloud.folder / "well.html").write_text(page())
         wait_for("the site's backup", lambda: f"active: {SITE}" in hosting.do("--node", active, "status", "backup").stdout, BOOT_S)
-        wait_for("its restic", lambda: any((hosting.cloud.folder / "rest/hosting/locks").iterdir()), BOOT_S)
+        repository = hosting.cloud.folder / f"rest/hosting/site-{SITE}"
+        wait_for("its restic", lambda: any(repository.glob("locks/*")), BOOT_S)
         hosting.servers[active].cut_power()
-        assert len(list((hosting.cloud.folder / "rest/hosting/snapshots").iterdir())) == 1, "only that of the settings"
+        assert not any((repository / "snapshots").iterdir())
         wait_for("the picture", lambda: f"id='node-{active}' class='node bad'" in page())
         wait_for("the alert", lambda: query(f'ALERTS{{alertname="NodeDead",alertstate="firing",member="{active}"}}'))
         (hosting.cloud.folder / "down.html").write_text(page())
@@ -182,6 +183,10 @@ def test_pages_are_served_during_a_backup(hosting, measured):
         backup.result()
     idle += [page_s() for _ in range(10)]
     measured(f"median page, s: without a backup, during it ({len(busy)} pages)", [round(statistics.median(one), 2) for one in (idle, busy)])
+
+
+def test_the_backup_is_restored_on_trial(hosting):
+    assert f"{SITE}: proved" in hosting.do("backup", "prove", SITE).stdout
 
 
 def test_all_disks_are_lost_and_the_repository_and_its_password_bring_the_cluster_back(hosting):
