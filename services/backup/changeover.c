@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/backup/confine.h"
+#include "services/backup/exclude.h"
 #include "services/backup/kept.h"
 #include "services/backup/site_database.h"
 #include "services/backup/suspend.h"
@@ -117,12 +118,24 @@ static void release_database(const char *site)
 	task_remove(SEIZED);
 }
 
+static void park_old_files(const char *site)
+{
+	struct changeover old = {.site = site, .state = "old"};
+	const char *excluded = task_read("old/excluded");
+
+	if (*excluded) {
+		open_place(&old);
+		exclude_keep(excluded, task_open("old/files"), old.place);
+	}
+	confine_park(task_open("old/files"));
+}
+
 static void finish(const struct changeover *c)
 {
 	const char *site = c->site;
 
 	if (task_exists("old/files"))
-		confine_park(task_open("old/files"));
+		park_old_files(site);
 	if (task_exists("old")) {
 		task_remove(in_state(c, "files")); /* else it would stand for an empty site */
 		kept_add("old");
@@ -177,15 +190,32 @@ static void undo(struct changeover *c, enum step step)
 	log_info("%s: an interrupted restore is undone", c->site);
 }
 
-void changeover_enter(const char *site, bool force)
+static const char *enter_folder(const char *site)
 {
 	const char *folder = task_text(RESTORE_FOLDER "/%s", site);
-	char *state = NULL;
 
 	task_make(RESTORE_FOLDER, 0711, 0);
 	task_make(folder, 0711, 0);
 	if (chdir(folder) < 0)
 		fatal("enter %s", folder);
+	return folder;
+}
+
+size_t changeover_discard(const char *site, time_t until)
+{
+	enter_folder(site);
+	if (strstr(task_read(JOURNAL), KEPT_LATEST) ||
+	    (task_exists(JOURNAL) && !task_exists("old")))
+		fatalx("an interrupted restore of %s still needs them: see `log backup`", site);
+	task_remove("trash");
+	return kept_remove(until);
+}
+
+void changeover_enter(const char *site, bool force)
+{
+	const char *folder = enter_folder(site);
+	char *state = NULL;
+
 	const long step = strtol(task_read(JOURNAL), &state, 10);
 	struct changeover c = {.site = site, .state = state + 1};
 	if (task_exists(JOURNAL) && (step <= STEP_NONE || step > STEP_DONE || !*state))
@@ -211,6 +241,7 @@ static void install_files(struct changeover *c, uid_t user)
 	open_place(c); /* again, now that the site cannot change it */
 	task_make("old/files", 0700, 0);
 	task_write("old/path", task_read(in_state(c, "path")), 0600);
+	task_write("old/excluded", task_read(in_state(c, "excluded")), 0600);
 	begin_step(c, STEP_FILES_OUT);
 	move_entries(c, c->place, task_open("old/files"));
 	begin_step(c, STEP_FILES_IN);

@@ -34,6 +34,8 @@
 void changeover_enter(const char *site, bool force);
 /* Installs `next`, or for ACTION_UNDO a kept state. */
 void changeover_install(const struct cluster_share *site, const struct request *request);
+/* As kept_remove(). It does not recover first, because that may need the room. */
+size_t changeover_discard(const char *site, time_t until);
 /* Of the sites that no task works on; also removes expired states. False after a message. */
 bool changeover_recover_all(const struct cluster *cluster);
 /* For any process. */

@@ -248,6 +248,8 @@ static const struct verb verbs[] = {
 	 "SITE [--as-of=TIME] [--path=PATH|--database] [--suspended] [--purged] [--force] [--yes]",
 	 "replace a site's data by a backup"},
 	{"restore", cmd_restore, "SITE --back [--as-of=TIME] [--force] [--yes]", "undo a restore"},
+	{"restore", cmd_restore, "SITE --discard [--as-of=TIME] [--yes]",
+	 "delete what restores have replaced"},
 	{"restore", cmd_restore, "--keys [--as-of=TIME] [--yes]",
 	 "restore certificates and SSH host key"},
 	{0},

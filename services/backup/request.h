@@ -19,6 +19,7 @@ enum action {
 	ACTION_PROVE,
 	ACTION_RESTORE,
 	ACTION_UNDO,
+	ACTION_DISCARD,
 	ACTION_KEYS,
 	ACTION_CLONE,
 	ACTION_PURGE
@@ -39,6 +40,7 @@ void request_list(struct worker_context *context, const struct request *request)
 void request_now(struct worker_context *context, const struct request *request);
 /* Also ACTION_UNDO and ACTION_CLONE. */
 void request_restore(struct worker_context *context, const struct request *request);
+void request_discard(struct worker_context *context, const struct request *request);
 void request_keys(struct worker_context *context, const struct request *request);
 void request_purge(struct worker_context *context, const struct request *request);
 

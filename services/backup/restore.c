@@ -52,6 +52,13 @@ static void fetch(const struct cluster *cluster, const struct request *request, 
 	if (database && !snapshot.database)
 		fatalx("that backup has no database: choose another with --as-of, or only the "
 		       "files with --path=/");
+	if (snapshot.database && request->database && !database) {
+		log_warnx("that backup has a database, but %s lacks `database = yes`",
+			  request->site);
+		/* A clone or a rebuilt site takes its keys from a site that has given it up. */
+		if (task_site(cluster, request->site)->suspended != SITE_EMPTY)
+			fatalx("add that key, or restore only the files with --path=/");
+	}
 	if (request->files && !*last && !request->force)
 		require_room(snapshot.bytes);
 	if (request->files)
@@ -132,6 +139,14 @@ void request_restore(struct worker_context *context, const struct request *reque
 	answer_line(clone ? task_text("%s is a copy of %s", site->host, request->source)
 			  : task_text("%s is restored; `restore %s --back` undoes this", site->host,
 				      site->host));
+}
+
+void request_discard(struct worker_context *context, const struct request *request)
+{
+	task_site(context->cluster, request->site);
+	task_lock(request->site, true);
+	answer_line(task_text("deleted %zu of the kept states of %s",
+			      changeover_discard(request->site, request->as_of), request->site));
 }
 
 /* Services keep these directories open, so only the files in them are replaced. */

@@ -51,7 +51,8 @@ static _Noreturn void run_command(struct server *s, int client)
 		[ACTION_LIST] = request_list,	    [ACTION_NOW] = request_now,
 		[ACTION_RESTORE] = request_restore, [ACTION_UNDO] = request_restore,
 		[ACTION_CLONE] = request_restore,   [ACTION_KEYS] = request_keys,
-		[ACTION_PURGE] = request_purge,	    [ACTION_PROVE] = request_now};
+		[ACTION_PURGE] = request_purge,	    [ACTION_PROVE] = request_now,
+		[ACTION_DISCARD] = request_discard};
 	const struct cluster_address *address = backup_address(s->context.cluster);
 	struct request request;
 	int output = -1, errors = -1;

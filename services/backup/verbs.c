@@ -94,6 +94,17 @@ int cmd_backup(int argc, char **argv)
 	return send_request(&options, &request);
 }
 
+static int discard(const struct client_options *options, struct request *request)
+{
+	const char *question =
+		task_text("Delete what restores of %s have replaced, for ever?", request->site);
+
+	request->action = ACTION_DISCARD;
+	return options->yes || confirm(question, "nothing was deleted", "--yes deletes")
+		       ? send_request(options, request)
+		       : EXIT_NO;
+}
+
 int cmd_restore(int argc, char **argv)
 {
 	struct client_options o;
@@ -101,12 +112,15 @@ int cmd_restore(int argc, char **argv)
 
 	if (client_options(argc, argv, 0, 1, &o) < 0)
 		return EXIT_USAGE;
-	if (o.keys == (o.arguments == 1) || o.keys + o.back + o.database + (o.path != NULL) > 1)
+	if (o.keys == (o.arguments == 1) ||
+	    o.keys + o.back + o.discard + o.database + (o.path != NULL) > 1)
 		return usage_error(argv[0], "expected one of these forms");
 	if ((!o.keys && !take_site(argv[0], o.argument[0], request.site)) ||
 	    !take_time(argv[0], o.as_of, &request.as_of) ||
 	    (o.path && !take_path(o.path, &request)))
 		return EXIT_USAGE;
+	if (o.discard)
+		return discard(&o, &request);
 	memcpy(request.source, request.site, NAME_BYTES);
 	request.action = o.keys ? ACTION_KEYS : o.back ? ACTION_UNDO : ACTION_RESTORE;
 	request.suspended = o.suspended;

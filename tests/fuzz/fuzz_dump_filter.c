@@ -17,7 +17,7 @@ static size_t lines_of(const void *text, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct dump_filter filter = {.database = "new", .statement_limit = 100000};
+	struct dump_filter filter = {.database = "new", .statement_limit = 200};
 	char *text = NULL;
 	size_t bytes = 0;
 

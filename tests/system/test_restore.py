@@ -128,6 +128,29 @@ def test_a_second_restore_keeps_what_the_first_has_replaced(shop):
     assert shop.settled() == shop.today
     said = shop.restore("--back", "--as-of=2001-01-01", code=1)
     assert "found no restore" in said and f"{first}` returns the database" in said
+    assert "nothing was deleted" in shop.run("restore", A, "--discard", code=1)
+    shop.restore("--discard", first)
+    assert len(list(shop.folder.iterdir())) == 2
+    next(shop.folder.glob("before-*")).rename(shop.folder / f"before-{int(time.time()) - 7 * 86400}")
+    shop.restore("--path=missing", code=1)  # a failure makes the service look
+    wait_for("its expiry", lambda: os.listdir(shop.folder) == ["before"])
+
+
+def test_the_database_of_a_backup_is_not_skipped_in_silence(shop):
+    shop.change("database = yes", "database = no")
+    assert "lacks `database = yes`" in shop.restore(shop.as_of, code=1)
+    shop.change("database = no", "database = yes")
+    assert shop.settled() == shop.today
+
+
+def test_a_path_of_4090_bytes_is_restored(shop):
+    """The folder of a restore has a longer name than the site's."""
+    path = ("d" * 99 + "/") * 40 + "f" * (90 - len(f"/data/{A}/"))
+    subprocess.run(["install", "-D", "file0", path], cwd=shop.data / A, check=True)
+    shop.run("backup", "now", A)
+    shop.restore("--path=/")
+    assert subprocess.check_output(["cat", path], cwd=shop.data / A) == b"today"
+    subprocess.run(["rm", "-r", "d" * 99], cwd=shop.data / A, check=True)
 
 
 def test_nothing_that_a_site_does_in_its_database_blocks_its_restore(shop):
