@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 
+import kernel_faults
 from nodes import BUILD, TOP, wait_for
 
 sys.path.append(os.path.join(TOP, "image"))
@@ -159,6 +160,7 @@ class Cloud:
 
     def __init__(self, folder):
         self.folder, self.servers = folder, []
+        kernel_faults.watch(folder)
         self.accelerator = Accelerator("kvm" if runs_well(str(folder), "-accel", "kvm", "-cpu", "host") else "tcg")
         self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": ""}
         run(os.path.join(TOP, "image/package.sh"), folder, env=self.environment)
@@ -182,6 +184,14 @@ class Cloud:
         folder.mkdir(parents=True, exist_ok=True)
         (folder / "ssh_config").write_text(f"IdentityFile {key}\nUserKnownHostsFile {self.folder}/known_hosts\nStrictHostKeyChecking accept-new\n"
                                            "BatchMode yes\nServerAliveCountMax 12\n")
+
+    def seed_drive(self, number, text, label="cidata", user_data="user-data"):
+        """As arguments of QEMU."""
+        folder = self.folder / f"seed{number}"
+        (folder / user_data).parent.mkdir(parents=True, exist_ok=True)
+        (folder / user_data).write_text(text)
+        run("genisoimage", "-quiet", "-r", "-V", label, "-o", f"{folder}.iso", folder)
+        return ["-drive", f"if=none,id=seed,media=cdrom,file={folder}.iso", "-device", "ahci,id=sata", "-device", "ide-cd,drive=seed,bus=sata.0"]
 
     def rent(self, number, disk, **options):
         self.servers.append(Server(self, number, disk, **options).start())

@@ -8,11 +8,13 @@ import contextlib
 import os
 import shutil
 import sys
+import textwrap
 
 import pytest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "chaos"))
 pytest.register_assert_rewrite("nodes", "lone", "disks", "hosting")
+import kernel_faults  # noqa: E402
 import lone  # noqa: E402
 import nodes  # noqa: E402
 
@@ -65,6 +67,7 @@ def keep_consoles(made, directory):
 def pytest_configure(config):
     for part, meaning in PARTS.items():
         config.addinivalue_line("markers", f"{part}: {meaning}")
+    config.addinivalue_line("markers", "kernel_faults(KIND, ...): these kinds of kernel_faults.py do not fail the test")
 
 
 def part_of(item):
@@ -106,9 +109,21 @@ def pytest_terminal_summary(terminalreporter):
                     terminalreporter.write_line(f"measured: {what}: {value}")
 
 
+def fail_on_kernel_faults(item, report):
+    """Those of a fixture's start count for the test itself, which still runs."""
+    if report.when == "setup":
+        return
+    faults = "\n".join(kernel_faults.take(*(kind for marker in item.iter_markers("kernel_faults") for kind in marker.args)))
+    if faults and report.failed:
+        report.sections.append(("kernel faults", faults))
+    elif faults:
+        report.outcome, report.longrepr = "failed", textwrap.indent(f"the kernel has reported a fault:\n{faults}", "E   ")
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
+    fail_on_kernel_faults(item, report)
     if report.failed and running and len(reports) < REPORTS_MAX:
         reports.append(item.name)
         report.sections.append(("the machines", running[0].describe()))

@@ -8,6 +8,7 @@ import subprocess
 import tarfile
 import time
 
+import kernel_faults
 from nodes import DEADLINE_S, TOP, agent, qmp_events, state, wait_for
 import machine
 
@@ -45,14 +46,16 @@ class Lone(machine.Machine):
     def __init__(self, directory, image, name="lone"):
         made = state.State(os.path.join(directory, "state"))
         made.make()
+        kernel_faults.watch(made.run)
         super().__init__(made, name, "web", 31, image, {"config": (os.path.join(made.disks, "config.raw"), True)})
         self.words = []
+        self.console_level = 5  # with warnings: a test's own profile may lack the service `kernel`
         self.disk = None  # QEMU's devices for the config disk, if it is none of virtio's
 
     def command(self, accel):
         words = super().command(accel)
         words[words.index("-append") + 1] = "console=ttyS0 net.ifnames=0 panic=1 no_timer_check cryptomgr.notests " \
-            f"mitigations=off quiet loglevel=4 {' '.join(self.words)}"
+            f"mitigations=off quiet loglevel={self.console_level} {' '.join(self.words)}"
         words[words.index("-netdev") + 1] = "hubport,id=net,hubid=0"  # a network with nobody in it
         if self.disk:
             words = [word.replace("readonly=on", "readonly=off") for word in words]  # QEMU has no SATA disk that is
@@ -75,6 +78,7 @@ class Lone(machine.Machine):
         with open(self.disks["config"][0], "wb") as file:
             file.write(content.getvalue())
         self.words = words
+        kernel_faults.collect()
         self.start(machine.Accelerator("tcg"))
 
     def off(self):

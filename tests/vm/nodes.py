@@ -23,6 +23,8 @@ import time
 import types
 import urllib.parse
 
+import kernel_faults
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", os.path.join(TOP, "build"))
 DEMO = os.path.join(TOP, "image", "demo")
@@ -127,6 +129,7 @@ class Cluster:
         self.database = False
         self.environment = {}  # of the demo; the process's own environment overrides it
         self.promises = ([], {})  # what clients were promised, and of which share each of them is: tests/chaos/clients.py
+        kernel_faults.watch(self.state.run)
 
     # --- the demo's own commands
 
@@ -136,6 +139,7 @@ class Cluster:
 
     def demo(self, *words, code=0, timeout=400):
         """./build.sh demo WORDS. code=None: any."""
+        kernel_faults.collect()
         done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env={**self.environment, **os.environ},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
         if code is not None:

@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 
+import kernel_faults
 from cloud import Cloud, address_of, host_key, run
 from nodes import TOP, wait_for
 
@@ -46,6 +47,7 @@ class Host:
         self.rack, self.number, self.address, self.folder = rack, number, address_of(number), rack.folder / f"host{number}"
         self.disks, self.process = self.folder / "libvirt-lib/images", None
         self.folder.mkdir(exist_ok=True)
+        kernel_faults.watch(self.folder / "var/log/libvirt/qemu", "*-console.log")
 
     def start(self):
         with open(self.folder / "log", "a") as log:
@@ -58,6 +60,7 @@ class Host:
         return self
 
     def cut_power(self):
+        kernel_faults.collect()
         if self.process.poll() is None:
             run("ip", "link", "delete", f"port{self.number}")
             self.process.kill()

@@ -136,6 +136,7 @@ def test_a_server_that_waits_for_slow_disks_is_not_reset(troubled, rate):
     assert not [node for node in of_role("data") if RESET_TRACE in troubled.console(node)]
 
 
+@pytest.mark.kernel_faults("hung")
 def test_a_node_whose_server_is_stuck_is_reset_and_the_other_one_serves(troubled, measured):
     before, first = visits(troubled), boots(troubled)
     assert troubled.fcgi("php1", "large.php", name="blocked", mib=1)["done"]

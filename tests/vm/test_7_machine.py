@@ -100,6 +100,7 @@ def test_nothing_wakes_process_1_while_all_services_are_idle_and_it_ends_at_once
     assert "not fed" not in said
 
 
+@pytest.mark.kernel_faults("hung")
 def test_a_process_that_nothing_ends_and_a_mount_that_hangs_do_not_keep_it_on(idle, measured):
     trouble(idle, "stuck")
     pid = idle.service("stuck")["pid"]

@@ -71,11 +71,8 @@ def operator_key(cloud):
 
 
 def seed_drive(cloud, number, label, user_data):
-    folder = cloud.folder / f"seed{number}"
-    (folder / user_data).parent.mkdir(parents=True, exist_ok=True)
-    (folder / user_data).write_text(f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11))
-    run("genisoimage", "-quiet", "-r", "-V", label, "-o", f"{folder}.iso", folder)
-    return ["-drive", f"if=none,id=seed,media=cdrom,file={folder}.iso", "-device", "ahci,id=sata", "-device", "ide-cd,drive=seed,bus=sata.0"]
+    text = f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11)
+    return cloud.seed_drive(number, text, label, user_data)
 
 
 def archive_of(files):
@@ -188,6 +185,7 @@ def test_an_image_that_is_cut_off_cannot_be_booted_and_the_running_one_cannot_be
     assert b"is running that slot" in node.write("a", image).stderr
 
 
+@pytest.mark.kernel_faults("panic")
 def test_an_image_whose_kernel_panics_boots_once(pair):
     for node in pair:
         assert node.write("b", node.cloud.folder / "panics").returncode == 0

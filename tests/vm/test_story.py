@@ -9,6 +9,8 @@ import http.client
 import itertools
 import threading
 
+import pytest
+
 from nodes import BOOT_S, DEADLINE_S, SHARES, longer_timers, own_machines, wait_for
 
 PAUSE_S = 0.5  # between a client's requests: the machines need the processors
@@ -84,11 +86,13 @@ def sites_cannot_read_each_other(cluster):
     assert status == 500 and "Access denied" in said
 
 
+@pytest.mark.kernel_faults("stall")  # a busy host causes them
 def test_sites_stay_apart_and_lose_nothing_when_a_machine_of_each_role_loses_its_power():
     with own_machines("story", longer_timers(lease_s=6, hold_s=60)) as cluster:
         cluster.make_site()
         cluster.up("--database")
         cluster.wait_home()
+        wait_for("the kernel's log", lambda: cluster.do("data1", "log", "kernel", "--grep=Linux version"))
         clients = [kind(cluster, site) for kind in (DatabaseClient, FileClient) for site in SHARES]
         with writing(clients):
             all_are_served(clients, "after the boot")
