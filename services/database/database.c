@@ -17,6 +17,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,16 +25,18 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/sysinfo.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "services/database/feature.h"
 #include "services/database/lock.h"
 #include "services/database/name.h"
 #include "services/database/reserve.h"
+#include "services/database/sizes.h"
 #include "services/database/tables.h"
 #include "services/database/tend.h"
 #include "services/database/upgrade.h"
+#include "services/database/usage.h"
 #include "services/database/watch.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
@@ -41,10 +44,6 @@
 
 #define OPTIONS_MAX 32
 #define READ_BYTES  16384
-
-/* The kernel, this program and the services beside it, in MiB. */
-#define OTHERS_MIB   256
-#define POOL_MIN_MIB 16
 
 /* Newer servers have other defaults. These precede the settings, which may be a user's old copy. */
 static const char stable_defaults[] =
@@ -109,21 +108,33 @@ static int place(const char *directory, const char *user)
 	return lock_join((uid_t)uid) < 0;
 }
 
-static unsigned long memory_mib(void)
+/* The settings come last, so they override the derived sizes. */
+static bool print_settings(int to, const char *directory, const char *settings)
 {
-	struct sysinfo machine = {0};
+	const struct server_sizes sizes = sizes_of_server(capacity_read());
+	struct statvfs disk;
 
-	sysinfo(&machine);
-	return (unsigned long)((uint64_t)machine.totalram * machine.mem_unit >> 20);
-}
-
-/* What the server keeps of its tables in memory. The rest of a data node's memory does the same for
- * the sites' files. */
-static unsigned long pool_mib(void)
-{
-	const unsigned long mib = memory_mib();
-
-	return mib < OTHERS_MIB + 4 * POOL_MIN_MIB ? POOL_MIN_MIB : (mib - OTHERS_MIB) / 4;
+	if (statvfs(directory, &disk) < 0)
+		return false;
+	const unsigned log_mib = sizes_log_mib(disk.f_blocks * disk.f_frsize / MIB,
+					       disk.f_bavail * disk.f_frsize / MIB,
+					       usage_of_file(directory, "ib_logfile0") / MIB);
+	return dprintf(to,
+		       "%s"
+		       "innodb-log-file-size = %uM\n"
+		       "aria-pagecache-buffer-size = %uM\n"
+		       "max-connections = %u\n"
+		       "table-definition-cache = %u\n"
+		       "table-open-cache = %u\n"
+		       "innodb-open-files = %u\n"
+		       "open-files-limit = %u\n"
+		       "innodb-io-capacity = %u\n"
+		       "innodb-read-io-threads = %u\n"
+		       "innodb-write-io-threads = %u\n"
+		       "!include %s\n",
+		       stable_defaults, log_mib, sizes.aria_mib, sizes.connections,
+		       sizes.definitions, sizes.open_tables, sizes.table_files, sizes.descriptors,
+		       sizes.io_capacity, sizes.io_threads, sizes.io_threads, settings) > 0;
 }
 
 /* With the lock, and before the server: what it finds is whole, and its own. */
@@ -161,7 +172,7 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 	worker_status("waiting until no other server can write to %s", directory);
 	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, argument) == 0) {
 		worker_status("starting");
-		if (dprintf(to, "%s!include %s\n", stable_defaults, settings) > 0)
+		if (print_settings(to, directory, settings))
 			_exit(0);
 		log_warn("tell " SERVER " its settings");
 	}
@@ -182,14 +193,17 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	const int held = shared ? lock_open(lock) : -1;
 	const pid_t self = getpid();
 	const int gate = worker_gate();
+	const struct capacity machine = capacity_read();
 	int settled[2];
 
 	if (shared && held < 0)
 		return 1;
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
-	snprintf(pool, sizeof(pool), "--innodb-buffer-pool-size=%luM", pool_mib());
+	snprintf(pool, sizeof(pool), "--innodb-buffer-pool-size=%uM",
+		 sizes_of_server(machine).pool_mib);
 	/* For the moment before database-limits@ sees a connection that takes all memory. */
-	snprintf(session, sizeof(session), "--max-session-mem-used=%luM", memory_mib() / 2);
+	snprintf(session, sizeof(session), "--max-session-mem-used=%" PRIu64 "M",
+		 machine.memory_mib / 2);
 	snprintf(session_most, sizeof(session_most), "--maximum-%s", session + 2);
 	for (int i = 0; i < count; i++)
 		argument[5 + i] = option[i];

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/client.h"
+#include "services/database/sizes.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
@@ -64,6 +65,7 @@ static FILE *begin_server(const char *server, const char *settings, const char *
 					"--innodb-fast-shutdown=1",
 					"--innodb-undo-tablespaces=0",
 					"--skip-ssl",
+					SIZES_SMALLEST,
 					NULL};
 	int in[2];
 

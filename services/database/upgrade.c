@@ -12,6 +12,7 @@
 
 #include "services/database/client.h"
 #include "services/database/install.h"
+#include "services/database/sizes.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
@@ -291,7 +292,7 @@ static void hand_over(const char *directory, char *const option[])
 	char elsewhere[PATH_MAX];
 	const char *const only_parse[] = {"--help", "--verbose", elsewhere, NULL};
 	const char *const shut_down[] = {older.messages, "--bootstrap", "--innodb-fast-shutdown=1",
-					 NULL};
+					 SIZES_SMALLEST, NULL};
 	struct server_version image;
 
 	snprintf(elsewhere, sizeof(elsewhere), "--datadir=%s/temporary", directory);
@@ -312,7 +313,7 @@ static void hand_over(const char *directory, char *const option[])
 static void run_first_sql(const char *directory, char *const option[])
 {
 	static const char *const alone[] = {"--bootstrap", "--innodb-undo-tablespaces=0",
-					    "--skip-ssl", NULL};
+					    "--skip-ssl", SIZES_SMALLEST, NULL};
 	char path[PATH_MAX];
 	struct stat st;
 

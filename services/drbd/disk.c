@@ -9,6 +9,7 @@
 
 #include "services/drbd/drbd.h"
 #include "services/drbd/fence_local.h"
+#include "services/drbd/sizes.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
@@ -132,14 +133,25 @@ int drbd_prepare_disk(char *disk)
 	return read_term(disk);
 }
 
+/* 0 if it cannot be opened: the attach then says why. */
+static uint64_t size_mib(const char *disk)
+{
+	const int fd = open(disk, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return 0;
+	const int64_t bytes = blank_size(fd);
+	close(fd);
+	return bytes < 0 ? 0 : (uint64_t)bytes >> 20;
+}
+
 int drbd_attach(const char *disk, bool pair)
 {
-	char *path = (char *)disk;
+	char *path = (char *)disk, min_rate[32], extents[32];
 	char *const log[] = {DRBD_META, DRBD_MINOR, "v08", path, "internal", "apply-al", NULL};
 	/*
-	 * al-extents bounds what a crashed primary resynchronises: 67 extents of 4 MiB. The speed
-	 * of that follows from how full the link is (1 MiB in flight), so that writers and mounts
-	 * do not queue behind it.
+	 * The speed of a resync follows from how full the link is (1 MiB in flight), so that writers
+	 * and mounts do not queue behind it. Each node adopts the peer's fill target and highest rate.
 	 */
 	char *const attach_argv[] = {DRBD_SETUP,
 				     "attach",
@@ -149,14 +161,16 @@ int drbd_attach(const char *disk, bool pair)
 				     "internal",
 				     "--c-plan-ahead=20",
 				     "--c-fill-target=1M",
-				     "--c-min-rate=4M",
+				     min_rate,
 				     "--c-max-rate=400M",
 				     "--resync-rate=10M",
-				     "--al-extents=67",
+				     extents,
 				     pair ? "--fencing=resource-and-stonith"
 					  : "--fencing=dont-care",
 				     NULL};
 
+	snprintf(min_rate, sizeof(min_rate), "--c-min-rate=%uM", drbd_min_rate(capacity_read()));
+	snprintf(extents, sizeof(extents), "--al-extents=%u", drbd_al_extents(size_mib(disk)));
 	if (drbd_run("apply the activity log", log) < 0)
 		return -1;
 	return drbd_run("attach the disk", attach_argv);

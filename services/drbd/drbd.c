@@ -13,6 +13,7 @@
 
 #include "services/drbd/feature.h"
 #include "services/drbd/fence_local.h"
+#include "services/drbd/sizes.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -110,7 +111,8 @@ static char *endpoint(const struct cluster_node *node, char text[ENDPOINT_BYTES]
 int drbd_connect(const struct worker_context *context, bool discard)
 {
 	char self[ENDPOINT_BYTES], peer[ENDPOINT_BYTES];
-	char timeout[32], ping[32], answer[32], again[32], ko_count[32];
+	char timeout[32], ping[32], answer[32], again[32], ko_count[32], buffers[32], epoch[32];
+	const unsigned pages = drbd_max_buffers(capacity_read());
 	struct timers t;
 
 	endpoint(context->self, self);
@@ -122,6 +124,8 @@ int drbd_connect(const struct worker_context *context, bool discard)
 	snprintf(answer, sizeof(answer), "--ping-timeout=%u", t.drbd_ping_timeout / 100);
 	snprintf(again, sizeof(again), "--connect-int=%u", t.drbd_connect_int / 1000);
 	snprintf(ko_count, sizeof(ko_count), "--ko-count=%u", t.drbd_ko_count);
+	snprintf(buffers, sizeof(buffers), "--max-buffers=%u", pages);
+	snprintf(epoch, sizeof(epoch), "--max-epoch-size=%u", pages);
 	/* The after-sb policies only drop what nobody wrote to; two histories with writes on both
 	 * sides are left for a person. */
 	char *const argv[] = {DRBD_SETUP,
@@ -136,6 +140,8 @@ int drbd_connect(const struct worker_context *context, bool discard)
 			      answer,
 			      again,
 			      ko_count,
+			      buffers,
+			      epoch,
 			      "--after-sb-0pri=discard-zero-changes",
 			      "--after-sb-1pri=discard-secondary",
 			      "--after-sb-2pri=disconnect",

@@ -38,6 +38,7 @@
 #include "services/nfsd/members.h"
 #include "services/nfsd/netns.h"
 #include "services/nfsd/shares.h"
+#include "services/nfsd/sizes.h"
 #include "services/share-files/sweep.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -51,7 +52,6 @@
 #define PORT	       2049
 #define BACKLOG	       64
 #define BLOCK_BYTES    "1048576"
-#define BUFFERS_BYTES  ((size_t)(SERVING_THREADS + 4) << 20) /* a block each, and a margin */
 #define MEMORY_TRIES   5
 #define VERSIONS       "-2 -3 +4 -4.0 +4.1 +4.2\n"
 #define READ_MS	       500   /* in order, to read what has come in: the rest is the next server's */
@@ -196,22 +196,24 @@ static void free_memory(size_t bytes)
  */
 static int create_threads(struct in_addr address)
 {
+	const unsigned count = nfsd_threads(capacity_read());
+	const size_t buffers_bytes = (size_t)(count + 4) << 20; /* a block each, and a margin */
 	char threads[16];
 	struct sysinfo memory;
 
-	snprintf(threads, sizeof(threads), "%d\n", SERVING_THREADS);
+	snprintf(threads, sizeof(threads), "%u\n", count);
 	if (sysinfo(&memory) == 0 && memory.freeram < memory.totalram / 8)
-		free_memory(BUFFERS_BYTES);
+		free_memory(buffers_bytes);
 	for (size_t try = 1;; try++) {
 		if (!server_exists() && give_socket(address) < 0)
 			return -1;
 		if (kernel_file_write(CONTROL "/threads", threads) == 0)
 			return 0;
 		const bool again = errno == ENOMEM && try < MEMORY_TRIES;
-		log_warn("start %d threads", SERVING_THREADS);
+		log_warn("start %u threads", count);
 		if (!again)
 			return -1;
-		free_memory(try * BUFFERS_BYTES);
+		free_memory(try * buffers_bytes);
 	}
 }
 

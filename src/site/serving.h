@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SERVING_THREADS 8 /* of each server */
+#define SERVING_THREADS 8 /* of each server, at least */
 
 /* From now until the calling process ends. A failure is said. */
 void serving_begin(const char *address);
