@@ -109,7 +109,9 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 	const uint64_t size = size_of(site);
 	uint64_t allowed = is_suspended(site) ? UINT64_MAX / 2 : size_allowed(site);
 
-	if (view->disk == DISK_WELL || site->size_before_low == 0)
+	if (site->partial)
+		site->size_before_low = 0;
+	else if (view->disk == DISK_WELL || site->size_before_low == 0)
 		site->size_before_low = size;
 	else
 		allowed = MIN(allowed, site->size_before_low + view->growth_when_low);
@@ -119,6 +121,8 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 			size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER | MAY_EVENT;
 	if (is_suspended(site))
 		site->privileges &= ~(unsigned)MAY_EVENT;
+	else if (site->partial)
+		site->privileges &= site->granted;
 	if (site->ibtmp_bytes > temporary_allowed(site) || view->no_temporary_tables)
 		site->privileges &= ~(unsigned)MAY_TEMPORARY;
 }

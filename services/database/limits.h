@@ -55,8 +55,8 @@ struct watched_site {
 	unsigned granted;		/* MAY_… */
 	uint32_t granted_connections, events;
 	uint64_t table_bytes, program_bytes, temporary_bytes;
-	bool rests; /* on all php nodes */
-	uint64_t scanned_ms, scan_took_ms;
+	bool rests;   /* on all php nodes */
+	bool partial; /* table_bytes lacks files that are not measured yet */
 
 	/* Kept by limits_judge(). */
 	uint64_t undo_bytes;  /* since its oldest open transaction */

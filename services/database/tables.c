@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <limits.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -26,12 +28,13 @@
 #define ROOM_TIMES   6 /* InnoDB's copy is about 3 times larger, and must leave room for others */
 
 /* Each line: the engine, the database and the table in hexadecimal, which is safe in a statement,
- * and both for people. A database's MERGE tables come first. This opens no table. */
-#define LIST                                                                                      \
-	"SET NAMES utf8mb4;\nSELECT ENGINE, HEX(TABLE_SCHEMA), HEX(TABLE_NAME), "                 \
-	"CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE <> "   \
-	"'InnoDB' AND TABLE_SCHEMA NOT IN ('mysql', 'information_schema', 'performance_schema', " \
-	"'sys') ORDER BY TABLE_SCHEMA, ENGINE <> 'MRG_MyISAM';\nSELECT '';\n"
+ * and both for people. A database's MERGE tables come first. This reads each .frm file of the
+ * database, whose folder is given in hexadecimal. */
+#define LIST                                                                                    \
+	"SET NAMES utf8mb4;\nSELECT ENGINE, HEX(TABLE_SCHEMA), HEX(TABLE_NAME), "               \
+	"CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE <> " \
+	"'InnoDB' AND TABLE_SCHEMA = CONVERT(_filename X'%s' USING utf8mb3) "                   \
+	"ORDER BY ENGINE <> 'MRG_MyISAM';\nSELECT '';\n"
 
 /* Strict: no value is changed to make it fit. */
 #define CONVERT                                                                       \
@@ -122,14 +125,16 @@ static const char *convert(const char *socket, const char *directory, const char
 }
 
 /* Prints the tables that stay as they are to `left`. */
-static bool convert_all(struct client *client, const char *socket, const char *directory,
-			FILE *left)
+static bool convert_database(struct client *client, const char *socket, const char *directory,
+			     const char *folder, FILE *left)
 {
+	char hex[2 * NAME_MAX + 1];
 	char line[LINE_BYTES], engine[32], database[400], table[400], merged[400] = "";
 	int shown = 0;
 	bool answered;
 
-	fputs(LIST, client->to);
+	fprintf(client->to, LIST,
+		sodium_bin2hex(hex, sizeof(hex), (const uint8_t *)folder, strlen(folder)));
 	while ((answered = ask(client, line, sizeof(line))) && *line) {
 		if (sscanf(line, "%31s %399[0-9A-F] %399[0-9A-F] %n", engine, database, table,
 			   &shown) != 3)
@@ -147,6 +152,59 @@ static bool convert_all(struct client *client, const char *socket, const char *d
 		log_warnx("%s: not converted from %s to InnoDB", line + shown, engine);
 		fprintf(left, "%s%s (%s)", ftell(left) ? ", " : "", line + shown, obstacle);
 	}
+	return answered;
+}
+
+/* By the names alone: sorted, each TABLE.frm is followed by its TABLE.ibd. */
+static bool has_only_innodb(const char *directory, const char *folder)
+{
+	char path[PATH_MAX];
+	struct dirent **entry;
+	bool only = true;
+
+	snprintf(path, sizeof(path), "%s/files/%s", directory, folder);
+	const int count = scandir(path, &entry, NULL, alphasort);
+	if (count < 0)
+		return false;
+	for (int i = 0; i < count; i++) {
+		char *suffix = strrchr(entry[i]->d_name, '.');
+		if (suffix && strcmp(suffix, ".frm") == 0) {
+			memcpy(suffix, ".ibd", sizeof(".ibd"));
+			only &= i + 1 < count &&
+				strcmp(entry[i]->d_name, entry[i + 1]->d_name) == 0;
+		}
+		free(entry[i]);
+	}
+	free(entry);
+	return only;
+}
+
+static bool is_site_folder(const struct dirent *entry)
+{
+	const char *name = entry->d_name;
+
+	return entry->d_type != DT_REG && *name != '.' && strcmp(name, "mysql") != 0 &&
+	       strcmp(name, "performance_schema") != 0 && strcmp(name, "sys") != 0;
+}
+
+static bool convert_all(struct client *client, const char *socket, const char *directory,
+			FILE *left)
+{
+	char path[PATH_MAX], line[8];
+
+	/* The files exist once the server responds. */
+	fputs("SELECT '';\n", client->to);
+	bool answered = ask(client, line, sizeof(line));
+	snprintf(path, sizeof(path), "%s/files", directory);
+	DIR *dir = opendir(path);
+	if (!dir) {
+		log_warn("list %s", path);
+		return false;
+	}
+	for (struct dirent *entry; answered && (entry = readdir(dir));)
+		if (is_site_folder(entry) && !has_only_innodb(directory, entry->d_name))
+			answered = convert_database(client, socket, directory, entry->d_name, left);
+	closedir(dir);
 	return answered;
 }
 

@@ -7,43 +7,27 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "src/base/clock.h"
+#include "services/database/folder_sizes.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 
-#define INODE_BYTES 4096 /* OCFS2 has a block for each file */
-#define IDLE_MS	    3000
-#define PAUSE_TIMES 10 /* measuring one site takes a tenth of the time at most */
+/* The time in each look for files that were never measured. */
+#define MEASURE_MS 50
+#define URGENT_MS  500 /* while the disk is low, or a site may wait for its privileges */
 
-struct database_files {
-	uint64_t tables, temporary;
-	uint64_t
-		unconverted; /* of `tables`: MyISAM and Aria, which InnoDB makes about 3 times larger */
-};
-
-static uint64_t bytes_at(int directory, const char *name)
-{
-	struct stat file;
-
-	if (fstatat(directory, name, &file, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(file.st_mode))
-		return 0;
-	return (uint64_t)file.st_size + INODE_BYTES;
-}
+static struct folder_size folders[WATCHED_MAX]; /* by the site's place in the view */
 
 uint64_t usage_of_file(const char *directory, const char *name)
 {
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/files/%s", directory, name);
-	return bytes_at(AT_FDCWD, path);
+	return folder_file_bytes(AT_FDCWD, path);
 }
 
-static DIR *open_database(const char *directory, const char *name)
+static void follow(struct folder_size *folder, const char *directory, const char *name)
 {
 	char path[PATH_MAX], encoded[5 * DATABASE_NAME_BYTES] = "";
 
@@ -52,27 +36,7 @@ static DIR *open_database(const char *directory, const char *name)
 		used += (size_t)snprintf(encoded + used, sizeof(encoded) - used,
 					 strchr(".-", *name) ? "@%04x" : "%c", *name);
 	snprintf(path, sizeof(path), "%s/files/%s", directory, encoded);
-	return opendir(path);
-}
-
-static struct database_files scan(const char *directory, const char *name)
-{
-	struct database_files files = {0};
-	DIR *dir = *name ? open_database(directory, name) : NULL;
-
-	for (struct dirent *entry; dir && (entry = readdir(dir));) {
-		const uint64_t bytes = bytes_at(dirfd(dir), entry->d_name);
-		/* The copy that ALTER TABLE makes. A # in a table's own name is encoded. */
-		if (strncmp(entry->d_name, "#sql", 4) == 0)
-			files.temporary += bytes;
-		else
-			files.tables += bytes;
-		if (strstr(entry->d_name, ".M"))
-			files.unconverted += bytes;
-	}
-	if (dir)
-		closedir(dir);
-	return files;
+	folder_size_follow(folder, *encoded ? path : "");
 }
 
 /* The name of a query's temporary table has the id of its connection. */
@@ -89,39 +53,36 @@ static void add_temporary_tables(const char *directory, struct server_view *view
 		for (size_t i = 0; i < view->session_count; i++)
 			if (view->session[i].id == id && view->session[i].site)
 				view->session[i].site->temporary_bytes +=
-					bytes_at(dirfd(dir), entry->d_name);
+					folder_file_bytes(dirfd(dir), entry->d_name);
 	}
 	if (dir)
 		closedir(dir);
 }
 
-static bool is_due(const struct server_view *view, const struct watched_site *site)
+static bool is_in_use(const struct server_view *view, const struct watched_site *site)
 {
-	uint64_t pause_ms = IDLE_MS;
+	bool used = !site->rests || site->events > 0;
 
-	for (size_t i = 0; i < view->session_count; i++)
-		if (view->session[i].site == site)
-			pause_ms = 0;
-	if (site->rests && pause_ms > 0 && site->events == 0)
-		return false;
-	return site->scanned_ms == 0 ||
-	       view->now_ms >= site->scanned_ms + MAX(pause_ms, PAUSE_TIMES * site->scan_took_ms);
+	for (size_t i = 0; !used && i < view->session_count; i++)
+		used = view->session[i].site == site;
+	return used;
 }
 
 void usage_measure(const char *directory, struct server_view *view)
 {
+	bool urgent = view->disk != DISK_WELL;
+
+	for (size_t i = 0; i < view->site_count; i++) {
+		if (is_in_use(view, &view->site[i]))
+			follow(&folders[i], directory, view->site[i].name);
+		urgent |= folders[i].partial && !(view->site[i].granted & MAY_GROW);
+	}
+	folder_sizes_update(folders, view->site_count, urgent ? URGENT_MS : MEASURE_MS);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
-		site->temporary_bytes = 0;
-		if (!is_due(view, site))
-			continue;
-		const uint64_t begun_ms = clock_now_ms(CLOCK_MONOTONIC);
-		const struct database_files files = scan(directory, site->name);
-		site->table_bytes = files.tables;
-		site->temporary_bytes = files.temporary;
-		site->scanned_ms = view->now_ms;
-		site->scan_took_ms =
-			MIN(clock_now_ms(CLOCK_MONOTONIC) - begun_ms, IDLE_MS / PAUSE_TIMES);
+		site->table_bytes = folders[i].innodb + folders[i].other_engines;
+		site->temporary_bytes = folders[i].temporary;
+		site->partial = folders[i].partial;
 	}
 	if (view->session_count > 0)
 		add_temporary_tables(directory, view);
@@ -134,11 +95,14 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 	size_t size = 0;
 	FILE *file = open_memstream(&text, &size);
 
+	for (size_t i = 0; i < view->site_count; i++)
+		follow(&folders[i], directory, view->site[i].name);
+	folder_sizes_update(folders, view->site_count, UINT32_MAX);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
-		const struct database_files files = scan(directory, site->name);
-		const uint64_t doubled =
-			2 * (files.tables + 2 * files.unconverted + site->program_bytes);
+		/* The conversion to InnoDB makes a table about 3 times larger. */
+		const uint64_t doubled = 2 * (folders[i].innodb + 3 * folders[i].other_engines +
+					      site->program_bytes);
 		if (doubled <= site->limits.size_bytes)
 			continue;
 		site->allowance = doubled;

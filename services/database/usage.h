@@ -5,8 +5,7 @@
 
 #include "services/database/limits.h"
 
-/* Sets table_bytes and temporary_bytes of the sites. Idle sites and those with very many files are
- * measured less often. */
+/* Sets table_bytes, temporary_bytes and `partial` of the sites. A process has one view. */
 void usage_measure(const char *directory, struct server_view *view);
 
 /* The size of DIRECTORY/files/NAME; 0 if it is not there. */

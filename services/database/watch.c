@@ -138,7 +138,8 @@ static void publish(const struct server_view *view)
 			running += view->session[i].site == site && view->session[i].running;
 		}
 		metrics_put_site("database_queries", site->share->name, running);
-		metrics_put_site("database_bytes", site->share->name, site->table_bytes);
+		if (!site->partial)
+			metrics_put_site("database_bytes", site->share->name, site->table_bytes);
 		metrics_put_site("database_connections", site->share->name, connections);
 	}
 	metrics_publish();

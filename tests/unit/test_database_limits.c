@@ -64,6 +64,20 @@ static void alter_is_lost_at_twice_the_size(void **state)
 	assert_int_equal(privileges_at(2 * GIB + 1), 0);
 }
 
+static void a_takeover_returns_no_privilege_before_all_files_are_measured(void **state)
+{
+	(void)state;
+	struct cluster_share share = {0};
+	struct watched_site *site = site_of(&share);
+
+	site->partial = true;
+	assert_false(privileges_at(MIB) & MAY_GROW);
+	/* Files that are found later are no growth. */
+	view.disk = DISK_LOW;
+	site->partial = false;
+	assert_int_equal(privileges_at(GIB), MAY_ALL);
+}
+
 static void the_key_ends_the_allowance_of_an_old_database(void **state)
 {
 	(void)state;
@@ -116,6 +130,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_site_without_keys_has_limits),
 		cmocka_unit_test(alter_is_lost_at_twice_the_size),
+		cmocka_unit_test(a_takeover_returns_no_privilege_before_all_files_are_measured),
 		cmocka_unit_test(the_key_ends_the_allowance_of_an_old_database),
 		cmocka_unit_test(on_a_low_disk_only_a_growing_database_is_stopped),
 		cmocka_unit_test(an_idle_transaction_has_a_time_limit_but_a_load_has_none),
