@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -103,6 +104,15 @@ static bool look(struct shares *shares, const struct cluster_share *share)
 	       sign(shares, share);
 }
 
+static bool kernel_waits(const struct shares *shares)
+{
+	struct pollfd channel[EXPORTS_CACHES];
+
+	for (size_t i = 0; i < EXPORTS_CACHES; i++)
+		channel[i] = (struct pollfd){.fd = shares->channel[i], .events = POLLIN};
+	return poll(channel, EXPORTS_CACHES, 0) > 0;
+}
+
 bool shares_look(struct shares *shares)
 {
 	const struct cluster *cluster = shares->exports->cluster;
@@ -114,8 +124,12 @@ bool shares_look(struct shares *shares)
 		const bool rests = site_can_rest(&cluster->share[i]);
 		shares->seen[i] |= rests && !shares->changed;
 		if (!shares->seen[i] && (all || !rests) &&
-		    cluster_share_is_at(&cluster->share[i], shares->exports->address))
+		    cluster_share_is_at(&cluster->share[i], shares->exports->address)) {
+			/* Each site takes cluster locks. A client must not wait for them all. */
+			if (kernel_waits(shares))
+				return false;
 			shares->seen[i] = look(shares, &cluster->share[i]);
+		}
 		all &= shares->seen[i] ||
 		       !cluster_share_is_at(&cluster->share[i], shares->exports->address);
 	}

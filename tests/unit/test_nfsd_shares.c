@@ -23,9 +23,11 @@ static struct cluster cluster = {
 static const struct exports exports = {
 	.cluster = &cluster, .address = &cluster.address[0], .root = root};
 
+static int channels[EXPORTS_CACHES] = {-1, -1, -1};
+
 static bool served_by(const char *node)
 {
-	struct shares shares = {.exports = &exports, .node = node};
+	struct shares shares = {.exports = &exports, .node = node, .channel = channels};
 
 	return shares_look(&shares);
 }
@@ -64,6 +66,16 @@ static void a_pipe_that_a_site_has_made_holds_up_nobody(void **state)
 	assert_true(served_by("data2"));
 }
 
+static void a_question_of_the_kernel_comes_before_the_marks(void **state)
+{
+	(void)state;
+	channels[EXPORTS_HANDLE] = open("/dev/zero", O_RDONLY);
+	assert_false(served_by("data1"));
+	close(channels[EXPORTS_HANDLE]);
+	channels[EXPORTS_HANDLE] = -1;
+	assert_true(served_by("data1"));
+}
+
 static int set_up(void **state)
 {
 	(void)state;
@@ -83,6 +95,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_mark_that_a_client_holds_is_asked_back_and_changed_later),
+		cmocka_unit_test(a_question_of_the_kernel_comes_before_the_marks),
 		cmocka_unit_test(a_pipe_that_a_site_has_made_holds_up_nobody),
 	};
 
