@@ -9,12 +9,17 @@
 
 #include "services/drbd/drbd.h"
 #include "services/drbd/fence_local.h"
+#include "services/drbd/metadata.h"
 #include "services/drbd/sizes.h"
 #include "src/base/log.h"
+#include "src/base/replace.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/disks.h"
 #include "src/worker/worker.h"
+
+#define LEAVE_S 120
 
 int drbd_run(const char *what, char *const argv[])
 {
@@ -241,4 +246,68 @@ int drbd_take_back(const struct worker_context *context, bool connected)
 		return -1;
 	/* Connected, it is being synchronised already. */
 	return connected ? 0 : drbd_run("note on the disk that it is behind", outdate);
+}
+
+static char *repair_path(char path[PATH_MAX])
+{
+	return run_path(path, "drbd-repair");
+}
+
+int drbd_request_repair(const uint64_t *block, size_t count)
+{
+	static const struct replace_options options = {.mode = 0600};
+	char path[PATH_MAX], state[1024];
+
+	for (int waited_s = 0;; waited_s++) {
+		small_file_read(AT_FDCWD, "/proc/drbd", state, sizeof(state));
+		if (strstr(state, " cs:StandAlone ") && strstr(state, " ds:Outdated/"))
+			break;
+		if (waited_s == LEAVE_S) {
+			log_warnx("not repaired: this disk has not left the pair after %d s",
+				  LEAVE_S);
+			return -1;
+		}
+		sleep(1);
+	}
+	if (replace_file(AT_FDCWD, repair_path(path), block, count * sizeof(*block), &options) == 0)
+		return 0;
+	log_warn("write %s", path);
+	return -1;
+}
+
+static void mark_blocks(const char *disk, FILE *list)
+{
+	const int fd = open(disk, O_RDWR | O_DIRECT | O_CLOEXEC);
+	struct drbd_layout layout;
+	bool marked = fd >= 0 && drbd_read_layout(fd, &layout) == 0;
+
+	for (uint64_t block; marked && fread(&block, sizeof(block), 1, list) == 1;)
+		marked = drbd_mark_block(fd, &layout, block) == 0;
+	if (marked && fsync(fd) == 0)
+		log_info("the damaged blocks are marked for the resync");
+	else
+		log_warn("not repaired: mark the damaged blocks of %s", disk);
+	if (fd >= 0)
+		close(fd);
+}
+
+int drbd_repair(const struct worker_context *context, const struct drbd_state *state)
+{
+	static char *const detach[] = {DRBD_SETUP, "detach", DRBD_MINOR, NULL};
+	char path[PATH_MAX], disk[PATH_MAX];
+	FILE *list = fopen(repair_path(path), "re");
+	int result = 0;
+
+	if (!list)
+		return 0;
+	unlink(path);
+	if (!drbd_is_behind(state) || drbd_is_primary(state)) {
+		log_warnx("not repaired: found the disk %s, expected Outdated", state->disk);
+	} else if (disks_path(context->self->disk, disk, sizeof(disk)) == 0 &&
+		   drbd_run("detach the disk", detach) == 0) {
+		mark_blocks(disk, list);
+		result = drbd_attach(disk, true);
+	}
+	fclose(list);
+	return result;
 }

@@ -73,6 +73,14 @@ void drbd_keep_disk(void);
 bool drbd_is_put_away(void);
 int drbd_take_back(const struct worker_context *context, bool connected);
 
+/*
+ * Has blocks of a drained node's disk overwritten with the peer's. The request waits until the node
+ * has left the pair. drbd_repair() adds them to the bitmap before the next connect, but only on an
+ * outdated disk: that is never the source of a resync. -1 with a message printed.
+ */
+int drbd_request_repair(const uint64_t *block, size_t count);
+int drbd_repair(const struct worker_context *context, const struct drbd_state *state);
+
 /* Was the attached disk's metadata just made, and has it never been in use since? 1, 0, or -1 with
  * errno. */
 int drbd_is_new(void);

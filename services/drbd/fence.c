@@ -471,7 +471,7 @@ static void carry_out(struct fencer *f)
 	if (connects && stands_alone(f)) {
 		log_info("the link to %s may come up%s", f->context.peer->name,
 			 discard ? ", and what only this disk has is given up" : "");
-		if (connect_link(f, discard) < 0)
+		if (drbd_repair(&f->context, &f->watch.state) < 0 || connect_link(f, discard) < 0)
 			fatalx("an order was not carried out");
 		wait_for_link(f, FENCE_CONNECT);
 	}

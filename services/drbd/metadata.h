@@ -1,0 +1,19 @@
+/* DRBD 8.4's internal metadata, at the end of the backing disk. `disk` may have O_DIRECT. */
+#ifndef SUPERVISOR_SERVICES_DRBD_METADATA_H
+#define SUPERVISOR_SERVICES_DRBD_METADATA_H
+
+#include <stdint.h>
+
+#define DRBD_BLOCK_BYTES 4096 /* for each bit of the bitmap */
+
+struct drbd_layout {
+	uint64_t blocks;	/* of the replicated device, which begins where the disk does */
+	uint64_t bitmap_offset; /* bytes */
+};
+
+/* Both return -1 with errno. */
+int drbd_read_layout(int disk, struct drbd_layout *layout);
+/* Adds a block to the next resync. The disk must be detached. */
+int drbd_mark_block(int disk, const struct drbd_layout *layout, uint64_t block);
+
+#endif
