@@ -99,8 +99,8 @@ static bool has_room(const struct snapshot *snapshot)
 {
 	struct statvfs disk;
 
-	if (statvfs(DATA, &disk) < 0)
-		fatal("measure " DATA);
+	if (statvfs(SCRATCH, &disk) < 0)
+		fatal("measure " SCRATCH);
 	return snapshot->bytes + snapshot->files * FILE_BYTES <
 	       (uint64_t)disk.f_bavail * disk.f_frsize / 2;
 }

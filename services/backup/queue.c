@@ -20,7 +20,9 @@ enum queue_rank queue_rank(const struct queue_entry *e)
 {
 	if (e->job.kind >= JOB_CHECKS)
 		return QUEUE_UPKEEP;
-	return !e->record.failures || record_is_wanted(&e->record) ? QUEUE_FIRST_TRY : QUEUE_RETRY;
+	if (record_is_wanted(&e->record))
+		return QUEUE_WANTED;
+	return e->record.failures ? QUEUE_RETRY : QUEUE_FIRST_TRY;
 }
 
 time_t queue_limit_s(const struct queue_entry *e)

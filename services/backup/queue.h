@@ -21,7 +21,7 @@ struct queue {
 };
 
 /* A job gives its place up to one of a higher rank, if there is no other place. */
-enum queue_rank { QUEUE_UPKEEP, QUEUE_RETRY, QUEUE_FIRST_TRY };
+enum queue_rank { QUEUE_UPKEEP, QUEUE_RETRY, QUEUE_FIRST_TRY, QUEUE_WANTED };
 
 /* NULL: none is due. */
 struct queue_entry *queue_next(const struct queue *queue, time_t now);

@@ -162,8 +162,8 @@ static bool has_memory(const struct cluster *cluster)
 }
 
 /*
- * A free lane, or one whose job must give way. NULL: this job must wait. Only first tries take both
- * lanes, so sites that always fail cannot fill them.
+ * A free lane, or one whose job must give way. NULL: this job must wait. Repeated tries get only one
+ * lane, so sites that always fail cannot fill both.
  */
 static struct lane *lane_for(struct schedule *s, const struct queue_entry *entry, bool is_roomy)
 {

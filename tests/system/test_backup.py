@@ -121,6 +121,7 @@ def test_a_broken_view_is_named_and_stops_no_backup(h):
 
 
 def test_a_clone_has_its_own_user_and_database_and_sends_nothing(h):
+    h.vandalise()
     h.run("site", "clone", A, "old.example", "--as-of", h.time, "--yes")
     h.run("site", "clone", A, "live.example", "--yes")
     for site, page, title in (("old.example", "good", "hello"), ("live.example", "hacked", "spam")):

@@ -1,6 +1,7 @@
 """What sites, dead nodes and damaged repositories do to the nightly jobs. Each test stands alone."""
 
 import contextlib
+import gzip
 import json
 import os
 import pathlib
@@ -15,12 +16,14 @@ from backup_cluster import A, B, hosting, log_for_a_failure, pytestmark  # noqa:
 from process_cluster import OUTSIDE, peers
 from supervised import wait_for
 
+ENVIRONMENT = {**os.environ, **peers.RESTIC_ENVIRONMENT}
 JOB_S = 280  # less than restic waits for a lock
 
 
 @pytest.fixture(scope="module")
 def h(image_programs):
     with hosting() as cluster:
+        cluster.change("backup = ", "backup-memory = 160M\nbackup = ")
         cluster.wait_saved()
         yield cluster
 
@@ -37,13 +40,13 @@ def reader_of(h, text):
 
 
 @contextlib.contextmanager
-def endless_backup(h, site):
+def endless_backup(h, site, nightly=False):
     """restic has listed the top directory, and is in its first entry. It is stopped there, to save processor time."""
     holes = [h.data / site / f"0/hole{n}" for n in range(200)]
     for hole in holes:
         h.put(site, {f"0/{hole.name}": ""})
         os.truncate(hole, 1 << 30)
-    command = start(h, "backup", "now", site)
+    command = h.age_record(site, 24) if nightly else start(h, "backup", "now", site)
     restic = os.pidfd_open(wait_for("restic", lambda: reader_of(h, "/0/hole"), JOB_S))
     signal.pidfd_send_signal(restic, signal.SIGSTOP)
     try:
@@ -54,7 +57,8 @@ def endless_backup(h, site):
         with contextlib.suppress(ProcessLookupError):
             signal.pidfd_send_signal(restic, signal.SIGCONT)
         os.close(restic)
-        command.said = command.communicate(timeout=JOB_S)[0]
+        if command:
+            command.said = command.communicate(timeout=JOB_S)[0]
 
 
 @contextlib.contextmanager
@@ -93,6 +97,33 @@ def test_an_endless_backup_holds_up_no_neighbour_and_no_restore(h):
         assert (h.data / A / "page").read_text() == "good"
 
 
+def test_without_memory_for_two_jobs_a_nightly_backup_gives_way(h):
+    h.change("160M", "1024G")
+    with endless_backup(h, A, nightly=True):
+        restic = reader_of(h, "/0/hole")
+        assert f"{B}: saved" in h.run("backup", "now", B) and reader_of(h, "/0/hole") != restic
+    h.change("1024G", "160M")
+    h.run("backup", "now", A)
+
+
+def test_a_restore_and_its_undoing_leave_excluded_files_alone(h):
+    h.change("user = 1002", "user = 1002\nbackup-exclude = /films/*/*.mp4 /[raw] /link/*")
+    h.put(B, {"films/old/1.mp4": "1", "films/old/list": "good", "[raw]/2": "2", "r": "good"})
+    (h.data / B / "link").symlink_to(f"../{A}")
+    h.run("backup", "now", B)
+    h.change("backup-exclude = .*", "")
+    listed = h.restic("ls", "latest", site=B).partition("\n")[2]
+    assert "mp4" not in listed and "raw" not in listed and f"{B}/r\n" in listed
+    (h.data / B / "link").unlink()
+    h.put(B, {"films/new/3.mp4": "3", "films/old/list": "hacked", "link/planted": "evil"})
+    for words, text in (([], "good"), (["--back"], "hacked"), (["--path=films/old"], "good")):
+        said = h.run("restore", B, *words, "--yes")
+        assert "*.mp4 is not in the backup, and stays" in said and (words or "/link/* is not in the backup, and not all" in said)
+        assert [(h.data / B / name).read_text() for name in ("films/old/1.mp4", "[raw]/2", "films/new/3.mp4", "films/old/list")] == [*"123", text]
+        assert {path.stat().st_uid for path in (h.data / B / "films").rglob("*")} == {1002} and not (h.data / A / "planted").exists()
+    assert (h.data / B / "link/planted").exists()
+
+
 def test_a_directory_that_is_renamed_during_a_backup_is_saved(h):
     """It was missing under both names. An append-only server keeps the first snapshot without its mark, too."""
     with server(h, 8001, "hosting", "--append-only"):
@@ -123,7 +154,7 @@ def lock(h, site, user):
     locks = h.repository(site) / "locks"
     script = f"hostname elsewhere; mount --bind {h.directory}/passwd /etc/passwd; exec setpriv --reuid={user} restic -q --no-cache check"
     address = f"rest:http://{OUTSIDE}:8000/{h.repository(site).relative_to(h.directory / 'rest')}"
-    environment = {**os.environ, **peers.RESTIC_ENVIRONMENT, "RESTIC_REPOSITORY": address}
+    environment = {**ENVIRONMENT, "RESTIC_REPOSITORY": address}
     h.restic("unlock", "--remove-all", site=site)
     while not any(locks.glob("?" * 64)):
         with subprocess.Popen(["unshare", "-um", "sh", "-ec", script], env=environment) as p:
@@ -189,13 +220,11 @@ def test_what_restic_cannot_save_is_left_out_and_named_until_it_is_excluded(h):
 
 
 def test_a_directory_that_needs_too_much_memory_costs_the_site_no_other_file(h):
-    h.change("backup = ", "backup-memory = 160M\nbackup = ")
     h.put(B, {"cache/0": "", "page": "beside the cache"})
     for n in range(60000):
         os.link(h.data / B / "cache/0", h.data / B / "cache" / str(n).rjust(250, "\1"))  # such a name is long in restic's JSON
     said = h.run("backup", "now", B)
     shutil.rmtree(h.data / B / "cache")
-    h.change("backup-memory = .*", "")
     assert "/cache (too many entries" in said
     assert h.restic("dump", "latest", f"/data/{B}/page", site=B) == "beside the cache"
 
@@ -232,10 +261,31 @@ def test_a_proof_compares_the_copy_with_the_files_that_have_not_changed(h):
         time.sleep(3)
         script = f"mount -t tmpfs x /tmp; cp -a /data/{B} /tmp; mount --bind /tmp/{B} /data/{B}; cd /data/{B}; {forged}; restic --no-cache"
         script += f" -r rest:http://{OUTSIDE}:8000/hosting/site-{B} backup -q --tag=site:{B} /data/{B}"
-        subprocess.run(h.inside(h.active(), "unshare", "-m", "sh", "-ec", script), env={**os.environ, **peers.RESTIC_ENVIRONMENT}, check=True)
+        subprocess.run(h.inside(h.active(), "unshare", "-m", "sh", "-ec", script), env=ENVIRONMENT, check=True)
         assert f"edited has not changed since the backup, but {message}" in h.run("backup", "prove", B, code=1)
     h.run("backup", "now", B)
     h.run("backup", "prove", B)
+
+
+def test_a_proof_does_not_fill_the_disk(h):
+    h.put(A, {"large": "x" * (2 << 20)})
+    h.run("backup", "now", A)
+    node = h.nodes[h.active()].supervised
+    enter = ["nsenter", "-m", "-p", "-t", str(node.outside(node.status("backup")["pid"]))]
+    subprocess.run([*enter, "mount", "--mkdir", "-t", "tmpfs", "-osize=1M", "small", "/data/.restore"], check=True)
+    try:
+        assert "the files were only read" in h.run("backup", "prove", A)
+    finally:
+        subprocess.run([*enter, "umount", "--lazy", "/data/.restore"], check=True)
+
+
+def test_a_dump_that_does_not_load_fails_the_proof(h):
+    dump = h.data / f".backup/{A}.sql.gz"
+    dump.write_bytes(gzip.compress(b"INSERT INTO missing VALUES (1);\n"))
+    words = ["restic", "--no-cache", f"--repo=rest:http://{OUTSIDE}:8000/hosting/site-{A}", "backup", "-q", f"--tag=site:{A},database"]
+    subprocess.run(h.inside(h.active(), *words, f"/data/{A}", f"/data/.backup/{dump.name}"), env=ENVIRONMENT, check=True)
+    assert "missing" in h.run("backup", "prove", A, code=1)
+    h.run("backup", "now", A)
 
 
 def test_a_repository_that_has_disappeared_is_not_replaced_in_silence(h):
