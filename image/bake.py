@@ -104,7 +104,7 @@ def parse_arguments(argv):
     parser.add_argument("--compress", choices=COMPRESSORS, default="zstd", help="the initrd's form (default: %(default)s)")
     parser.add_argument("--binary", metavar="FILE", help="the supervisor (default: build/supervisor)")
     parser.add_argument("--stock-ocfs2", action="store_true",
-                        help="keep Debian's ocfs2 and nfsd modules, which lose acknowledged NFS writes: for tests")  # fmt: skip
+                        help="keep Debian's ocfs2, nfsd, dlm and drbd modules, which lose acknowledged NFS writes: for tests")  # fmt: skip
     parser.add_argument("--update", action="store_true", help="ask apt again which package versions there are")
     return parser.parse_args(argv)
 

@@ -1,4 +1,4 @@
-"""The ocfs2 and nfsd modules with the patches of image/kernel/, built out of tree from Debian's kernel
+"""The data nodes' modules with the patches of image/kernel/, built out of tree from Debian's kernel
 source of the very version of the kernel package, with that kernel's compiler, so that it loads among
 the stock modules.
 
@@ -6,8 +6,10 @@ Built once for a kernel version and a patch, then kept in the cache. Debian's ke
 change where the patch does. So that nobody is left without a data image, an earlier kernel of the archive does then.
 """
 
+import glob
 import hashlib
 import os
+import pathlib
 import re
 import shutil
 import tempfile
@@ -18,7 +20,8 @@ from .command import run
 from .kmod import modinfo
 
 KERNEL_PACKAGE = re.compile(r"linux-image-\d+\.\d+\.\d+\+deb[\d.]+-amd64")
-PATCHES = {"ocfs2": f"{IMAGE}/kernel/ocfs2-durability.patch", "nfsd": f"{IMAGE}/kernel/nfsd-delegations.patch"}
+FOLDERS = {"ocfs2": "fs/ocfs2", "nfsd": "fs/nfsd", "dlm": "fs/dlm", "drbd": "drivers/block/drbd"}  # in the kernel's source
+PATCHES = {module: sorted(glob.glob(f"{glob.escape(str(IMAGE))}/kernel/{module}/*.patch")) for module in FOLDERS}
 
 
 class Unfit(BakeError):
@@ -66,14 +69,15 @@ def _headers(debs, version, release, where):
 
 
 def _source(debs, version, where, module):
-    """fs/MODULE of the kernel source under `where`."""
+    """The module's folder of the kernel source under `where`."""
     record = _package(debs, lambda n: n.startswith("linux-source-"), "linux-source", version)
     package = debs.root(record)
     tar = os.path.join(package, "usr/src", record["Package"] + ".tar.xz")
-    run(["tar", "-I", "xz -T0", "-xf", tar, "-C", where, "--strip-components=1", *(f"{record['Package']}/fs/{name}" for name in (module, "internal.h"))])
+    run(["tar", "-I", "xz -T0", "-xf", tar, "-C", where, "--strip-components=1",
+         *(f"{record['Package']}/{name}" for name in (FOLDERS[module], "fs/internal.h"))])
     # 130 MB that nobody needs any more; the .deb stays.
     shutil.rmtree(package)
-    return os.path.join(where, "fs", module)
+    return os.path.join(where, FOLDERS[module])
 
 
 def apply(patch, where):
@@ -83,8 +87,8 @@ def apply(patch, where):
 
 def build(cache, debs, version, release, step, module):
     """The path of the built MODULE.ko."""
-    with open(PATCHES[module], "rb") as file:
-        digest = hashlib.sha256(file.read()).hexdigest()[:12]
+    changes = (pathlib.Path(patch).read_bytes().partition(b"\n--- ")[2] for patch in PATCHES[module])  # without their descriptions
+    digest = hashlib.sha256(b"".join(changes)).hexdigest()[:12]
     done = os.path.join(cache, "kernel", f"{module}-{version}-{digest}.ko".replace(":", "%3a"))
     if os.path.exists(done):
         return done
@@ -97,7 +101,8 @@ def build(cache, debs, version, release, step, module):
         headers = _headers(debs, version, release, where)
         source = _source(debs, version, where, module)
         try:
-            apply(PATCHES[module], where)
+            for patch in PATCHES[module]:
+                apply(patch, where)
         except BakeError as error:
             with open(done + ".unfit", "w", encoding="utf-8") as file:
                 file.write(str(error))

@@ -262,7 +262,7 @@ def make_trouble(cluster, node, service, said):
 
 
 def test_a_deleted_file_is_written_all_the_same_for_the_other_machine_that_has_it_open(cluster):
-    """Our module drops what a deleted file has in the page cache: point 10 of its patch."""
+    """Our module drops what a deleted file has in the page cache: its patch 10."""
     make_trouble(cluster, "data2", "hold", "open")
     make_trouble(cluster, "data1", "discard", "deleted")
     assert "it holds: last words" in make_trouble(cluster, "data2", "hold", "it holds")

@@ -3,7 +3,7 @@ module that the images carry, and not with the stock one, which shows that these
 
 The story: nfsd answered small synchronous writes, creates and renames while they were in the page
 cache or in the running transaction only; a data node that lost power took them along (187 of 1,446
-records, 23 of 244 names). image/kernel/ocfs2-durability.patch cures both, and what follows.
+records, 23 of 244 names). The patches in image/kernel/ocfs2 cure both, and what follows.
 
 And a file in 243 pieces, as many as an inode has room for, was deleted on a filesystem that was full: its name was gone, its
 space stayed taken, also after a restart, because OCFS2 wanted blocks for a tree that a deletion does not make any larger.

@@ -45,7 +45,7 @@ def archive(monkeypatch):
 def test_the_newest_kernel_that_the_fix_fits_is_taken(archive, fits, chosen):
     archive.fits = fits
     assert bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, None)[1]["Version"] == chosen
-    assert archive.modules == {"ocfs2": f"ocfs2-{chosen}.ko", "nfsd": f"nfsd-{chosen}.ko"}
+    assert archive.modules == {name: f"{name}-{chosen}.ko" for name in ("ocfs2", "nfsd", "dlm", "drbd")}
     assert [line for line in archive.said if "cannot be built" in line and "Hunk #6 FAILED" in line] == archive.said[::2]
 
 
@@ -56,7 +56,7 @@ def test_if_it_fits_none_that_is_said(archive):
 
 @pytest.mark.skipif("SOAK" not in os.environ, reason="fetches 140 MB for each kernel: ./build.sh test soak")
 def test_the_fix_applies_to_every_source_that_the_archive_holds(tmp_path):
-    """From the first one that the OCFS2 patch names."""
+    """From the first one that image/kernel/README.md names."""
     debian = Archive(CACHE)
     found = [(name, version) for name, version in ocfs2.sources(debian) if not is_older(version, "6.12.117")]
     assert found
@@ -65,9 +65,10 @@ def test_the_fix_applies_to_every_source_that_the_archive_holds(tmp_path):
         deb = next(tmp_path.glob("*.deb"))
         tree = tmp_path / version
         tree.mkdir()
-        subprocess.run(f"dpkg-deb --fsys-tarfile {deb} | tar -xO ./usr/src/{name}.tar.xz | tar -xJ --strip-components=1 {name}/fs",
+        subprocess.run(f"dpkg-deb --fsys-tarfile {deb} | tar -xO ./usr/src/{name}.tar.xz | tar -xJ --strip-components=1 {name}/fs "
+                       f"{name}/drivers/block",
                        shell=True, cwd=tree, check=True)
         deb.unlink()
-        for patch in ocfs2.PATCHES.values():
+        for patch in sum(ocfs2.PATCHES.values(), []):
             ocfs2.apply(patch, str(tree))
         print(f"{version}: applies")
