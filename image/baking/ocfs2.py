@@ -121,7 +121,8 @@ def _compile(where, source, headers, module):
     with open(os.path.join(source, "Kbuild"), "w", encoding="utf-8") as file:
         # Only this module: what it links to (stackglue, nodemanager) stays Debian's.
         file.write(f"include $(src)/Makefile\nobj-m := {module}.o\nobj-y :=\n")
-    flags = f"-g0 -fmacro-prefix-map={where}/="
+    # A trace header includes ../../../fs/dlm/, and `headers` is three levels below the source.
+    flags = f"-g0 -fmacro-prefix-map={where}/= -I{headers}"
     # BTF would be stripped again (kmod.py).
     command = ["make", "-s", "-C", headers, f"M={source}", f"KCFLAGS={flags}", "CONFIG_DEBUG_INFO_BTF_MODULES=", f"-j{os.cpu_count()}", "modules"]
     try:
