@@ -2,6 +2,7 @@
 
 static const struct worker workers[] = {
 	{"ocfs2", ocfs2_worker},
+	{"ocfs2-space", ocfs2_space_worker},
 	{0},
 };
 

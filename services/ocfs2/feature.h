@@ -7,5 +7,6 @@
 extern const struct feature ocfs2_feature;
 
 int ocfs2_worker(int argc, char **argv);
+int ocfs2_space_worker(int argc, char **argv);
 
 #endif

@@ -18,6 +18,7 @@
 
 #include "services/drbd/drbd.h"
 #include "services/ocfs2/feature.h"
+#include "services/ocfs2/inode_cache.h"
 #include "services/ocfs2/upgrade.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -59,10 +60,6 @@ static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
 	char cluster_name[NAME_BYTES + 16];
 
 	snprintf(cluster_name, sizeof(cluster_name), "--cluster-name=%s", cluster->name);
-	/*
-	 * nodiscontig-bg: with that feature, the first access to a directory's handle through the
-	 * other server turns the filesystem read-only.
-	 */
 	char *const argv[] = {MKFS,
 			      "-F",
 			      "-b",
@@ -75,7 +72,7 @@ static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
 			      size_bytes < SMALL_BYTES ? "size=8M" : "size=64M",
 			      "-T",
 			      "mail",
-			      "--fs-features=nodiscontig-bg,usrquota",
+			      "--fs-features=discontig-bg,usrquota",
 			      "--cluster-stack=" CLUSTER_STACK,
 			      cluster_name,
 			      "-L",
@@ -157,6 +154,7 @@ static int mount_filesystem(const char *directory)
 		log_warn("mount " DRBD_DEVICE " on %s", directory);
 		return 1;
 	}
+	inode_cache_limit();
 	return 0;
 }
 
@@ -166,6 +164,7 @@ static int umount_filesystem(const char *directory)
 {
 	const struct timespec pause = {0, UMOUNT_RETRY_MS * 1000000L};
 
+	inode_cache_empty();
 	for (int i = 0; i < UMOUNT_RETRIES; i++) {
 		if (umount2(directory, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
 			return 0; /* it was not mounted */
@@ -174,6 +173,7 @@ static int umount_filesystem(const char *directory)
 		nanosleep(&pause, NULL);
 	}
 	log_warn("unmount %s", directory);
+	inode_cache_limit();
 	return 1;
 }
 

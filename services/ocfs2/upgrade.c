@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/ocfs2/superblock.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
@@ -17,68 +18,44 @@
 #define TUNEFS	   "/usr/sbin/tunefs.ocfs2"
 #define LONGEST_MS (12 * 60 * 60 * 1000) /* all files are counted */
 
-/* fs/ocfs2/ocfs2_fs.h: the superblock, and its copies for emergencies. */
-#define SUPER_AT	 8192
-#define COPY_AT		 (INT64_C(1) << 30) /* the first one; each next is four times as far */
-#define COPIES		 6
-#define GROWTH_MIN	 (INT64_C(16) << 20)
-#define SIGNATURE	 "OCFSV2"
-#define CLUSTERS_AT	 0x14
-#define INCOMPAT_AT	 0xe0
-#define RO_COMPAT_AT	 0xe4
-#define CLUSTER_BITS_AT	 0xfc
-#define INCOMPAT_LOCAL	 0x0008u
-#define INCOMPAT_STACK	 0x0080u /* a cluster manager in user space */
-#define RO_COMPAT_QUOTAS 0x0002u
+/* fs/ocfs2/ocfs2_fs.h: the copies of the superblock, for emergencies. */
+#define COPY_AT	   (INT64_C(1) << 30) /* the first one; each next is four times as far */
+#define COPIES	   6
+#define GROWTH_MIN (INT64_C(16) << 20)
 
 /* What the superblock says, and how large the device is. */
 struct filesystem {
-	bool alone; /* it belongs to one machine */
-	bool counts;
-	int64_t bytes, device_bytes;
+	struct superblock super;
+	int64_t device_bytes;
 };
-
-static bool read_number(int fd, int64_t at, uint32_t *number)
-{
-	const bool got = pread(fd, number, sizeof(*number), SUPER_AT + at) == sizeof(*number);
-
-	*number = le32toh(*number);
-	return got;
-}
 
 static bool look_at(const char *device, struct filesystem *found)
 {
-	uint32_t incompat = 0, ro_compat = 0, clusters = 0, bits = 0;
 	int fd = open(device, O_RDONLY | O_CLOEXEC);
-	const int64_t size = fd < 0 ? -1 : blank_size(fd);
-	const bool good = size > 0 && read_number(fd, INCOMPAT_AT, &incompat) &&
-			  read_number(fd, RO_COMPAT_AT, &ro_compat) &&
-			  read_number(fd, CLUSTERS_AT, &clusters) &&
-			  read_number(fd, CLUSTER_BITS_AT, &bits) && bits < 32;
 
+	found->device_bytes = fd < 0 ? -1 : blank_size(fd);
+	const bool good = found->device_bytes > 0 && superblock_read(fd, &found->super) == 0;
 	if (!good)
 		log_warn("read the superblock of %s", device);
 	if (fd >= 0)
 		close(fd);
-	*found = (struct filesystem){incompat & INCOMPAT_LOCAL, ro_compat & RO_COMPAT_QUOTAS,
-				     good ? (int64_t)clusters << bits : 0, size};
 	return good;
 }
 
 /* A little is always left over. */
 static bool can_grow(const struct filesystem *found)
 {
-	return found->device_bytes - found->bytes >= GROWTH_MIN;
+	return found->device_bytes - found->super.bytes >= GROWTH_MIN;
 }
 
 /* One superblock: the place is a sector's, so it is written whole or not at all. */
 static bool set_owner_at(int fd, int64_t at, bool one)
 {
-	char signature[sizeof(SIGNATURE) - 1];
+	char signature[sizeof(SUPER_SIGNATURE) - 1];
 	uint32_t incompat;
 
 	if (pread(fd, signature, sizeof(signature), at) != sizeof(signature) ||
-	    memcmp(signature, SIGNATURE, sizeof(signature)) != 0)
+	    memcmp(signature, SUPER_SIGNATURE, sizeof(signature)) != 0)
 		return true; /* no copy here */
 	if (pread(fd, &incompat, sizeof(incompat), at + INCOMPAT_AT) != sizeof(incompat))
 		return false;
@@ -141,8 +118,8 @@ int upgrade_filesystem(const char *device)
 
 	if (!look_at(device, &found))
 		return -1;
-	const bool left = found.alone; /* in the middle */
-	if (!left && ((found.counts && !can_grow(&found)) || is_in_use(device)))
+	const bool left = found.super.local; /* in the middle */
+	if (!left && ((found.super.quotas && !can_grow(&found)) || is_in_use(device)))
 		return 0;
 	worker_extend(LONGEST_MS);
 	if (!set_owner(device, true))
@@ -151,7 +128,7 @@ int upgrade_filesystem(const char *device)
 		log_warnx(FSCK " left errors on %s", device);
 	if (!look_at(device, &found))
 		return -1;
-	if (!found.counts)
+	if (!found.super.quotas)
 		tune("--fs-features=usrquota", device, "each site's files are counted from now on",
 		     "no quotas");
 	if (can_grow(&found))

@@ -39,12 +39,13 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/quota.h>
-#include <sys/reboot.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#include "small_vm.h"
 
 #define RECORD_BYTES   512
 #define SCRATCH_FILES  9
@@ -64,47 +65,6 @@
 #define USER	       1001
 #define KERNEL_PIDS    300  /* the kernel's own threads have lower numbers */
 #define INDEXED_NAMES  2000 /* their index does not fit into its root block, nor into one cluster */
-
-static void finish(void)
-{
-	fflush(stdout);
-	reboot(RB_POWER_OFF);
-	for (;;)
-		pause();
-}
-
-static void need(int ok, const char *what)
-{
-	if (ok)
-		return;
-	printf("FAILED %s: %s\n", what, strerror(errno));
-	finish();
-}
-
-static void put(const char *path, const char *text)
-{
-	int fd = open(path, O_WRONLY);
-
-	need(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text), path);
-	close(fd);
-}
-
-static void load_modules(void)
-{
-	char path[256];
-	FILE *list = fopen("/modules", "r");
-
-	need(list != NULL, "/modules");
-	while (fgets(path, sizeof(path), list)) {
-		path[strcspn(path, "\n")] = '\0';
-		int fd = open(path, O_RDONLY);
-		need(fd >= 0, path);
-		long result = syscall(SYS_finit_module, fd, "", 0);
-		need(result == 0 || errno == EEXIST || errno == ENODEV, path);
-		close(fd);
-	}
-	fclose(list);
-}
 
 static void loopback_up(void)
 {
@@ -361,14 +321,6 @@ static void panic_when_hung(void)
 	put("/proc/sys/kernel/hung_task_panic", "1\n");
 }
 
-/* 4: without a line in the kernel's log each time. */
-static void drop_caches(void)
-{
-	sync();
-	put("/proc/sys/vm/drop_caches", "4\n");
-	put("/proc/sys/vm/drop_caches", "3\n");
-}
-
 static void open_what_is_removed(void)
 {
 	static struct opener opener[OPENERS];
@@ -617,12 +569,7 @@ static void delete_indexed_directory(void)
 
 int main(int argc, char **argv)
 {
-	mkdir("/proc", 0755);
-	need(mount("proc", "/proc", "proc", 0, NULL) == 0, "mount proc");
-	need(mount("dev", "/dev", "devtmpfs", 0, NULL) == 0, "mount dev");
-	mkdir("/sys", 0755);
-	need(mount("sys", "/sys", "sysfs", 0, NULL) == 0, "mount sys");
-	load_modules();
+	start_machine();
 	loopback_up();
 	mkdir("/data", 0755);
 	mkdir("/srv", 0755);

@@ -44,17 +44,20 @@ HUNG = "hung_task: blocked tasks"
 MODULES = ["virtio_pci", "virtio_blk", "crc32c_generic", "ocfs2", "nfsd", "nfsv4"]
 
 
-@pytest.fixture(scope="module")
-def parts(tmp_path_factory):
+def make_parts(where, source):
     """The kernel and mkfs.ocfs2 as the image builder gets them, and the VM's only program."""
-    where = tmp_path_factory.mktemp("durability")
     out = where / "data"
     subprocess.run([TOP / "image/bake.sh", "--profile=data", "--out", out, "--compress=none"], check=True, capture_output=True)
     (where / "root").mkdir()
     subprocess.run(f"cpio -idm --quiet --nonmatching 'dev/*' < '{out}/initrd'", shell=True, cwd=where / "root", check=True)
     program = where / "init"
-    subprocess.run(["musl-gcc", "-static", "-O1", "-isystem", headers(where), "-o", program, TOP / "tests/vm/durability.c"], check=True)
+    subprocess.run(["musl-gcc", "-static", "-O1", "-isystem", headers(where), "-o", program, TOP / "tests/vm" / source], check=True)
     return where, unpacked_kernel(str(out / "vmlinuz"), str(where)), program
+
+
+@pytest.fixture(scope="module")
+def parts(tmp_path_factory):
+    return make_parts(tmp_path_factory.mktemp("durability"), "durability.c")
 
 
 def initrd(parts, path, stock):
@@ -71,10 +74,10 @@ def initrd(parts, path, stock):
     path.write_bytes(cpio.archive(tree, 1))
 
 
-def format_disk(parts, disk, features="nodiscontig-bg"):
+def format_disk(parts, disk, features="nodiscontig-bg", mib=128):
     root = parts[0] / "root"
     with open(disk, "wb") as file:
-        file.truncate(128 << 20)
+        file.truncate(mib << 20)
     # Two slots, as on the data machines: with one, mkfs sets blocks for large trees aside.
     loader = [root / "lib64/ld-linux-x86-64.so.2", "--library-path", root / "lib/x86_64-linux-gnu"]
     subprocess.run([*loader, root / "sbin/mkfs.ocfs2", "-F", "-b", "4K", "-C", "4K", "-N", "2", "-J", "size=8M", "-M", "local",

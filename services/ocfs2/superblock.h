@@ -1,0 +1,32 @@
+/* Reads the filesystem's own blocks (fs/ocfs2/ocfs2_fs.h). The device may be open with O_DIRECT. */
+#ifndef SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
+#define SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define OCFS2_BLOCK_BYTES 4096 /* and of a cluster, in the filesystems of all releases */
+
+#define SUPER_AT	8192
+#define SUPER_SIGNATURE "OCFSV2"
+#define INCOMPAT_AT	0xe0
+#define INCOMPAT_LOCAL	0x0008U
+#define INCOMPAT_STACK	0x0080U /* a cluster manager in user space */
+
+struct ocfs2_block {
+	_Alignas(OCFS2_BLOCK_BYTES) uint8_t byte[OCFS2_BLOCK_BYTES];
+};
+
+struct superblock {
+	bool local; /* it belongs to one machine */
+	bool quotas;
+	bool discontiguous; /* the feature discontig-bg */
+	int64_t bytes;
+	uint64_t first_bitmap; /* the block that describes the first clusters */
+};
+
+/* 0, or -1 with errno. EUCLEAN: the block does not start with that signature. */
+int ocfs2_read_block(int device, uint64_t number, const char *signature, struct ocfs2_block *block);
+int superblock_read(int device, struct superblock *super);
+
+#endif
