@@ -32,6 +32,8 @@
 #include "src/cluster/fence.h"
 #include "src/worker/worker.h"
 
+#define ALIVE_MS 10000 /* well below `watchdog` of dlm.service */
+
 struct dlm {
 	struct worker_context context;
 	struct link link;
@@ -333,6 +335,9 @@ static int wait_and_follow(struct dlm *dlm, struct control_actions *actions)
 	if (dlm->context.peer)
 		count += fence_client_poll(&dlm->fence, fds + count, clock_now_ms(CLOCK_MONOTONIC),
 					   &timeout_ms);
+	if (timeout_ms < 0 || timeout_ms > ALIVE_MS)
+		timeout_ms = ALIVE_MS;
+	worker_alive();
 	if (poll(fds, (nfds_t)count, timeout_ms) < 0 && errno != EINTR) {
 		log_warn("poll");
 		return -1;

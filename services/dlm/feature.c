@@ -2,6 +2,7 @@
 
 static const struct worker workers[] = {
 	{"dlm", dlm_worker},
+	{"dlm-watchdog", dlm_watchdog_worker},
 	{0},
 };
 

@@ -7,5 +7,6 @@
 extern const struct feature dlm_feature;
 
 int dlm_worker(int argc, char **argv);
+int dlm_watchdog_worker(int argc, char **argv);
 
 #endif

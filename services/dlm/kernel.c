@@ -187,6 +187,16 @@ void kernel_remove_node(uint16_t id)
 	remove_directory(path);
 }
 
+bool kernel_has_recovered(const char *lockspace)
+{
+	const unsigned long done = 0x40; /* DLM_RS_DONE */
+	char path[PATH_MAX], text[16];
+
+	snprintf(path, sizeof(path), SYSFS "/%s/recover_status", lockspace);
+	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	return strtoul(text, NULL, 16) & done;
+}
+
 int kernel_stop(const char *lockspace)
 {
 	return kernel_file_writef("0", SYSFS "/%s/control", lockspace);

@@ -34,6 +34,9 @@ void kernel_close(int monitor_fd);
 int kernel_add_node(uint16_t id, struct in_addr address, bool local);
 void kernel_remove_node(uint16_t id);
 
+/* False from kernel_stop() until the recovery after kernel_start() is nearly over. No message. */
+bool kernel_has_recovered(const char *lockspace);
+
 int kernel_stop(const char *lockspace);
 /* ids: the members; others known to the kernel are taken out before. */
 int kernel_start(const char *lockspace, const uint16_t *ids, size_t count);

@@ -265,6 +265,11 @@ void worker_ready(void)
 	notify("READY=1");
 }
 
+void worker_alive(void)
+{
+	notify("WATCHDOG=1");
+}
+
 void worker_extend(uint32_t ms)
 {
 	char message[64];

@@ -58,6 +58,7 @@ int worker_await_word(int gate);
 /* sd_notify(3): READY=1, EXTEND_TIMEOUT_USEC=, and STATUS=TEXT. Without NOTIFY_SOCKET they do
  * nothing. */
 void worker_ready(void);
+void worker_alive(void); /* WATCHDOG=1 */
 /* Its deadline, to be ready or to stop, is at least so far away from now on. */
 void worker_extend(uint32_t ms);
 void worker_status(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

@@ -30,7 +30,7 @@ def shipped(path):
 def files_of(node):
     peer = next(other for other in of_role("data") if other != node)
     troubles = {"opener": "opener /data", "maker": f"maker /data{'/lost+found' if node == 'data1' else ''} {NODES[peer]}",
-                "block": "block /data/a.example/blocked",
+                "block": "block /data/a.example/blocked", "halt": "halt",
                 "negative": f"usage {USERS['b.example']} -8192 -1", "inflated": f"usage {USERS['b.example']} 99000000 999"}
     files = {f"services/{name}.service": f"kind = daemon\nstart = /usr/share/supervisor/site/trouble {words}\nrestart = never\ncapabilities = all\n"
              for name, words in troubles.items()}
@@ -38,6 +38,8 @@ def files_of(node):
     if node == "data1":
         watchdog = shipped("services/nfsd/nfsd-watchdog.service")
         files["services/nfsd-watchdog.service"] = re.sub(r"@nfsd-watchdog \d+", f"@nfsd-watchdog {LIMIT_S}", watchdog)
+    else:
+        files["services/dlm-watchdog.service"] = re.sub(r"@dlm-watchdog \d+", "@dlm-watchdog 20", shipped("services/dlm/dlm-watchdog.service"))
     return files
 
 
@@ -155,4 +157,40 @@ def test_a_node_whose_server_is_stuck_is_reset_and_the_other_one_serves(troubled
     whole_again(troubled, before)
     now = boots(troubled)
     assert now["data1"] > first["data1"] and now["data2"] == first["data2"]
+    troubled.wait_home()
+
+
+def wait_alarm(cluster, node, kind):
+    wait_for(f"the alarm {kind}", lambda: f"ALARM: {node}: {kind}" in cluster.do("web1", "members") or time.sleep(1))
+
+
+def test_a_node_whose_locks_stay_stopped_raises_an_alarm_and_is_reset(troubled):
+    """A recovery once ran for seven minutes. No NFS thread was stuck, so nothing noticed."""
+    before, first = visits(troubled), boots(troubled)
+    troubled.configure("data2", {})
+    make_trouble(troubled, "data2", "halt", "halted")
+    wait_alarm(troubled, "data2", "recovery")
+    wait_for("data2 boots again", lambda: boots(troubled)["data2"] > first["data2"] or time.sleep(1), 300)
+    whole_again(troubled, before)
+    assert boots(troubled)["data1"] == first["data1"]
+    troubled.wait_home()
+
+
+def test_a_node_rejoins_although_the_lock_control_of_its_peer_hangs(troubled):
+    before = visits(troubled)
+    troubled.do("data1", "drain", timeout=240)
+    troubled.do("data2", "kill", "dlm", "STOP")
+    troubled.ctl("data1", "undrain", timeout=240)
+    whole_again(troubled, before)
+    troubled.wait_home()
+
+
+def test_a_node_that_does_not_mount_raises_an_alarm(troubled):
+    before = visits(troubled)
+    troubled.do("data1", "stop", "ocfs2", "--force", timeout=240)
+    wait_alarm(troubled, "data1", "rejoin")
+    troubled.demo("stop", "data1")
+    troubled.demo("start", "data1")
+    whole_again(troubled, before)
+    wait_for("the end of the alarm", lambda: "rejoin" not in troubled.do("web1", "members"))
     troubled.wait_home()

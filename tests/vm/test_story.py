@@ -110,5 +110,6 @@ def test_sites_stay_apart_and_lose_nothing_when_a_machine_of_each_role_loses_its
             wait_for("both disks are up to date", lambda: cluster.drbd("data1").get("ds") == "UpToDate/UpToDate", BOOT_S)
             cluster.demo("kill", "data2")
             all_are_served(clients, "without data2")
+            assert cluster.service("data1", "dlm")["starts"] == 1, "an idle lock control was taken for a hung one"
         for client in clients:
             assert client.acknowledged - client.stored() == set(), f"{client} has lost writes"

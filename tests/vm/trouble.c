@@ -20,19 +20,24 @@
  *   opener   opens each file handle that a maker sends, below the directory that comes next
  *   maker    makes and removes directories below the directory that comes next, and sends their
  *            handles to the opener at the address after that
+ *   halt     stops the kernel's locks, and tells their control process nothing
+ *   read     reads the files that age.c has made, in the folders of the pattern that comes next
  *
  * Without arguments it is an emergency shell: the first one of a boot exits with 0, the next
  * with 1.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/fuse.h>
 #include <linux/kexec.h>
 #include <linux/userfaultfd.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +58,7 @@
 #define INODE_PIECES  243
 #define HANDLES_PORT  7900
 #define HANDLE_ROUNDS 100
+#define READERS	      32
 
 #define PLACE "/mnt/stuck"
 
@@ -405,6 +411,56 @@ static void fill_cache(const char *path)
 	puts("cached");
 }
 
+static void halt_locks(void)
+{
+	glob_t found;
+
+	if (glob("/sys/kernel/dlm/*/control", 0, NULL, &found) != 0)
+		die("find the lockspace");
+	put(found.gl_pathv[0], "0");
+	puts("halted");
+}
+
+static glob_t folders;
+static atomic_size_t next_folder, files_read;
+
+static void *read_folders(void *none)
+{
+	char content[4 * BLOCK];
+
+	for (size_t i; (i = next_folder++) < folders.gl_pathc;) {
+		DIR *folder = opendir(folders.gl_pathv[i]);
+		if (!folder)
+			die(folders.gl_pathv[i]);
+		for (struct dirent *entry; (entry = readdir(folder));) {
+			if (entry->d_type != DT_REG)
+				continue;
+			const int fd = openat(dirfd(folder), entry->d_name, O_RDONLY);
+			if (fd < 0 || read(fd, content, sizeof(content)) <= 0 ||
+			    strcmp(content, entry->d_name) != 0)
+				die(entry->d_name);
+			close(fd);
+			if (++files_read % 10000 == 0)
+				printf("%zu so far\n", (size_t)files_read);
+		}
+		closedir(folder);
+	}
+	return none;
+}
+
+static void read_files(const char *pattern)
+{
+	pthread_t reader[READERS];
+
+	next_folder = files_read = 0;
+	glob(pattern, 0, NULL, &folders);
+	for (int i = 0; i < READERS; i++)
+		pthread_create(&reader[i], NULL, read_folders, NULL);
+	for (int i = 0; i < READERS; i++)
+		pthread_join(reader[i], NULL);
+	printf("read %zu files\n", (size_t)files_read);
+}
+
 int main(int argc, char **argv)
 {
 	sigset_t set;
@@ -444,5 +500,9 @@ int main(int argc, char **argv)
 			opener(argv[2]);
 		else if (strcmp(argv[1], "maker") == 0 && argc > 3)
 			maker(argv[2], argv[3]);
+		else if (strcmp(argv[1], "halt") == 0)
+			halt_locks();
+		else if (strcmp(argv[1], "read") == 0 && argc > 2)
+			read_files(argv[2]);
 	}
 }
