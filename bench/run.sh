@@ -23,6 +23,8 @@
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
 #   sites   10, 100 and 1,000 sites; then pages, the page cache and small files beside nginx with php-fpm on
 #           one machine (half an hour; only when asked for)
+#   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
+#           300,000 files (two hours; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
 #           second PHP machine adds (6 minutes, with `--app wordpress` 25; only when asked for; `--count N` rounds)
 #   all     size and build (the default)
@@ -103,6 +105,10 @@ bench_sites() {
 	/usr/bin/python3 -B "$TOP/bench/sites.py" "${options[@]}"
 }
 
+bench_full() {
+	FULL_SIZES='empty tenth full' "$TOP/build.sh" test scenarios -- -k 'test_full.py and (read_every or loses_power or drained or largest)'
+}
+
 bench_site() {
 	need_packages build bake demo switch test # MariaDB, for --app wordpress
 	/usr/bin/python3 -B "$TOP/bench/pages.py" "${options[@]}"
@@ -124,13 +130,13 @@ main() {
 	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites)$ ]] || die "only failover, beside, sandbox, site and sites have options, found: $*"
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites) "bench_$name" ;;
+		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites | full) "bench_$name" ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, full, all" ;;
 		esac
 	done
 }

@@ -35,6 +35,9 @@ HOLD = os.environ.get("DEMO_HOLD")  # how long a service may be away before its 
 PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
+DATA_MEMORY_MIB = int(os.environ.get("DEMO_DATA_MEMORY", "0"))  # 0: just enough
+DATA_PROCESSORS = int(os.environ.get("DEMO_DATA_PROCESSORS", "1"))
+RESTIC = ["restic"] if os.environ.get("DEMO_RESTIC") == "yes" else []  # in a data image that has MariaDB
 SPARE = "web2"  # with --cold-spare
 DATABASE = "database = yes"  # of a share
 VOTERS = ("data1", "data2", "php1", "php2", "web1")
@@ -97,10 +100,11 @@ def cluster_file(keys, sites, php_version=None, top=()):
     return "\n".join(lines) + "\n"
 
 
-def small_sites(first: int, count: int) -> str:
+def small_sites(first: int, count: int, database: bool = False) -> str:
     """Sections for the sites from that number on, so that there are `count`."""
+    more = f"{DATABASE}\n" if database else ""
     return "".join(f"\n[site s{index}.example]\naddress = {'nfs-b' if index % 2 else 'nfs-a'}\nseed = {SITE_IN_IMAGE}-small\n"
-                   f"user = {USER + index}\nport = {PORT + index}\nidle-stop = 2m\n" for index in range(first, count))
+                   f"user = {USER + index}\nport = {PORT + index}\nidle-stop = 2m\n{more}" for index in range(first, count))
 
 
 class Cluster:
@@ -138,6 +142,8 @@ class Cluster:
             machine.memory_mib += 96  # two PHP versions, and two sites with 60 MiB each
         if self.count:
             machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
+        if role == "data":
+            machine.memory_mib, machine.processors = DATA_MEMORY_MIB or machine.memory_mib, DATA_PROCESSORS
         return machine
 
     def spare(self):
@@ -259,7 +265,7 @@ class Cluster:
 
     def _write_config(self):
         text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            self.access.cluster_lines()) + small_sites(len(self.shares), self.count)
+                            self.access.cluster_lines()) + small_sites(len(self.shares), self.count, self.database)
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():
@@ -299,7 +305,7 @@ class Cluster:
 
     def _inputs(self, role):
         """A hash over all that an image is made of: the program, the bakery, and for data the site."""
-        digest = hashlib.sha256(DATABASE.encode() if role == "data" and wants_database(self.shares) else b"")
+        digest = hashlib.sha256(" ".join([DATABASE, *RESTIC]).encode() if role == "data" and wants_database(self.shares) else b"")
         files = [os.path.join(self.build, "supervisor")]
         for path, directories, names in os.walk(os.path.join(TOP, "image")):
             directories[:] = sorted(d for d in directories if d not in ("demo", "__pycache__"))
@@ -329,7 +335,7 @@ class Cluster:
         say(f"baking the image for role {role}")
         command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--out", directory]
         if role == "data" and wants_database(self.shares):
-            command += ["--with", "mariadb"]
+            command += ["--with", "mariadb", *RESTIC]
         if role == "data":
             command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}", "--add", f"{SMALL_SITE}:{SITE_IN_IMAGE}-small"]
         if role == "data" and self.app:

@@ -31,6 +31,7 @@ class Machine:
         self.image = image
         self.disks = disks
         self.memory_mib = MEMORY_MIB
+        self.processors = 1
         self.process = state.process(name)
         self.child = None
 
@@ -59,7 +60,7 @@ class Machine:
             cmdline = accel.cmdline(file.read().strip())
         words = ["qemu-system-x86_64", "-name", self.name, "-nodefaults", "-no-user-config", "-display", "none"]
         words += accel.words()
-        words += ["-m", str(self.size_mib()), "-smp", "1", "-action", "watchdog=reset"]
+        words += ["-m", str(self.size_mib()), "-smp", str(self.processors), "-action", "watchdog=reset"]
         words += ["-kernel", self.kernel(), "-initrd", os.path.join(self.image, "initrd")]
         words += ["-append", cmdline]
         words += ["-chardev", f"socket,id=serial,path={self.name}.serial,server=on,wait=off,"

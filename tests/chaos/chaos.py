@@ -82,10 +82,10 @@ def parse(argv):
 class Run:
     """Clients and machines from now on. `wrong`: what should not be so, in words."""
 
-    def __init__(self, cluster, clients, pause_s=0.02, database=False):
+    def __init__(self, cluster, clients, pause_s=0.02, database=False, first_client=0):
         self.cluster, self.timeline, self.wrong = cluster, Timeline(), []
         self.judged = self.timeline.zero  # what ended before that
-        self.crowd = visitors.Crowd(cluster.port, SHARES, clients, pause_s, database)
+        self.crowd = visitors.Crowd(cluster.port, SHARES, clients, pause_s, database, first_client)
         self.watch = Watch({node: cluster.state.in_run(f"{node}.console") for node in nodes.NODES}, self.timeline, cluster.hold_in_firmware)
 
     def __enter__(self):
@@ -269,6 +269,21 @@ class Run:
         self.timeline.add("served", SITE, "everything is served again", when)
         return when
 
+    def examine_rows(self):
+        """Each that was promised is there, and the tables are sound."""
+        for share in SHARES:
+            try:
+                found = nodes.wait_for(f"{share} has its database", lambda share=share: self.cluster.page("/rows.php", share), faults.HEAL_S)
+            except FAILURES as error:
+                self.complain(f"{share}: {first_line(error)}")
+                continue
+            promised = {(a.client, a.number) for a in self.crowd.attempts()
+                        if a.act == "commit" and a.promised and self.share_of()[a.client] == share}
+            lost = promised - {(int(client), int(number)) for client, number in found["rows"]}
+            print(f"chaos: {share}: {len(promised)} rows were promised, {len(lost)} of them are lost; the table: {found['check']}", flush=True)
+            if lost or found["check"] != "OK":
+                self.complain(f"{share}: table: {found['check']}; lost rows: {sorted(lost)[:10]}")
+
     def share_of(self):
         return {client.index: client.share for client in self.crowd.clients}
 
@@ -321,26 +336,11 @@ class Chaos:
         self.cluster.demo("heal", code=None)
         run.wait_healed("all of that")
         if self.options.database:
-            self.examine_rows(run)
+            run.examine_rows()
         self.cluster.demo("down", code=None)
         for line in evidence.examine(run.crowd.attempts(), run.share_of(), disk_files(self.cluster),
                                      os.path.join(self.cluster.image("data"), "initrd"), os.path.join(self.options.directory, "evidence")):
             run.complain(line)
-
-    def examine_rows(self, run):
-        """Each that was promised is there, and the tables are sound."""
-        for share in SHARES:
-            try:
-                found = nodes.wait_for(f"{share} has its database", lambda share=share: self.cluster.page("/rows.php", share), faults.HEAL_S)
-            except FAILURES as error:
-                run.complain(f"{share}: {first_line(error)}")
-                continue
-            promised = {(a.client, a.number) for a in run.crowd.attempts()
-                        if a.act == "commit" and a.promised and run.share_of()[a.client] == share}
-            lost = promised - {(int(client), int(number)) for client, number in found["rows"]}
-            print(f"chaos: {share}: {len(promised)} rows were promised, {len(lost)} of them are lost; the table: {found['check']}", flush=True)
-            if lost or found["check"] != "OK":
-                run.complain(f"{share}: table: {found['check']}; lost rows: {sorted(lost)[:10]}")
 
     def again(self):
         options = self.options

@@ -89,11 +89,11 @@ class Crowd:
     """Clients of all shares, in turn; and newcomers, who come once: whoever was being served by a machine that hangs learns nothing of the
     one that has taken over until he gives up."""
 
-    def __init__(self, port, shares, count, pause_s, database=False):
+    def __init__(self, port, shares, count, pause_s, database=False, first=0):
         self.port, self.shares, self.pause_s = port, shares, pause_s
         self.kinds = KINDS_OF_DATABASES if database else KINDS
         acts = ACTS_WITH_DATABASES if database else ACTS
-        self.clients = [Client(i, port, shares[i % len(shares)], pause_s, acts) for i in range(count)]
+        self.clients = [Client(first + i, port, shares[i % len(shares)], pause_s, acts) for i in range(count)]
 
     def start(self):
         for client in self.clients:
@@ -115,7 +115,7 @@ class Crowd:
             for acts in (("file",), ("append", "read"), ("commit",)):
                 if acts[0] not in self.kinds:
                     continue
-                client = Client(len(self.clients), self.port, share, 0, acts, resident=False)
+                client = Client(self.clients[-1].index + 1, self.port, share, 0, acts, resident=False)
                 self.clients.append(client)
                 client.start()
 

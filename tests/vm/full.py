@@ -1,0 +1,235 @@
+"""A provider's cluster in its second year: an aged disk with many files, tables and sites, and WordPress. Its stopped disks are kept in the cache.
+
+Delete CACHE/full-cluster to have them made again.
+"""
+
+import concurrent.futures
+import contextlib
+import dataclasses
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+import disks
+import lone
+import nodes
+from aging import Ager
+from nodes import TOP, UP_S, at_once, of_role, wait_for
+from test_customer import OUTSIDE, free_port, lead
+
+sys.path.append(os.path.join(TOP, "tests", "helpers"))
+import peers  # noqa: E402
+
+KEPT = pathlib.Path(os.environ.get("CACHE", f"{TOP}/.cache")) / "full-cluster"
+BLOG = "wordpress.example"
+DISK_MIB = 4200
+LONG_S = 4 * 3600
+# The lease is that of `cluster create`.
+ENVIRONMENT = {**nodes.longer_timers(lease_s=6, hold_s=60), "DEMO_DATA_MEMORY": "1024", "DEMO_RESTIC": "yes"}
+READER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble read /data/*.example/old-*\nnice = 5\ncapabilities = dac_read_search\n"
+
+
+@dataclasses.dataclass(frozen=True)
+class Size:
+    name: str
+    sites: int
+    tables: int  # of each site but WordPress
+    files: int
+
+    def site_names(self):
+        return [*nodes.SHARES, *(f"s{number}.example" for number in range(3, self.sites))]
+
+
+EMPTY, TENTH, FULL = Size("empty", 3, 0, 0), Size("tenth", 11, 50, 30000), Size("full", 101, 50, 300000)
+
+
+def say(text):
+    print(time.strftime("%T"), text, flush=True)
+
+
+def copy_state(source, target):
+    os.makedirs(target, exist_ok=True)
+    subprocess.run(["cp", "-a", "--sparse=always", f"{source}/cluster", f"{source}/disks", target], check=True)
+
+
+def toggle_local(path):
+    """Between a filesystem of a cluster and of one machine, as services/ocfs2/upgrade.c does."""
+    with open(path, "r+b") as disk:
+        features, = struct.unpack("<I", os.pread(disk.fileno(), 4, 8192 + 0xe0))
+        os.pwrite(disk.fileno(), struct.pack("<I", features ^ 0x88), 8192 + 0xe0)
+
+
+class Cluster(nodes.Cluster):
+    def __init__(self, size, directory=os.path.join(nodes.BUILD, "vm-test-full")):
+        super().__init__(directory)
+        self.size = size
+        self.repository = os.path.join(directory, "rest.socket")
+        self.environment = {**ENVIRONMENT, "DEMO_SERVICES": f"{OUTSIDE}:8000={self.repository}"}
+
+    def make_site(self):
+        super().make_site()
+        shutil.copy(lone.trouble_program(self.directory), self.site)
+
+    def image(self, role):
+        return nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, app="wordpress", database=True).image(role)
+
+    def disk(self, node):
+        return os.path.join(self.state.disks, f"{node}-data.raw")
+
+    def boot(self):
+        super().up("--app", "wordpress", "--database", "--sites", str(self.size.sites), "--deadline", "1500")
+        self.wait_home(900)
+
+    def up(self, *_):
+        """From a copy of the kept disks."""
+        kept = self.kept()
+        self.reset()
+        copy_state(kept, self.state.path)
+        self.boot()
+
+    # --- making it
+
+    def kept(self):
+        folder = KEPT / self.size.name
+        if not folder.exists():
+            empty = self.size != EMPTY and Cluster(EMPTY, self.directory).kept()
+            self.reset()
+            if empty:
+                self.grow_from(empty)
+            else:
+                self.install()
+            copy_state(self.state.path, f"{folder}.new")
+            os.rename(f"{folder}.new", folder)
+        return folder
+
+    def install(self):
+        self.state.make()
+        subprocess.run(["truncate", "-s", f"{DISK_MIB}M", *map(self.disk, of_role("data"))], check=True)
+        self.boot()
+        self.demo("down", timeout=UP_S)
+        for node in of_role("data"):
+            with open(os.path.join(self.state.cluster, f"{node}.conf"), "a", encoding="ascii") as file:
+                file.write(peers.SECRETS)
+
+    def grow_from(self, empty):
+        copy_state(empty, self.state.path)
+        self.offline("age:97")
+        self.boot()
+        self.make_tables()
+        self.demo("down", timeout=UP_S)
+        self.offline(f"sites:{self.size.files}")
+
+    def offline(self, steps):
+        """One VM without DRBD and cluster locks is many times faster. Both disks get the result, and keep their own DRBD metadata."""
+        first, second = sorted(map(self.disk, of_role("data")), key=lambda path: not disks.drbd_metadata(path).flags & disks.DRBD_WAS_UP_TO_DATE)
+        toggle_local(first)
+        with tempfile.TemporaryDirectory() as folder:
+            say(f"{steps}: {Ager(pathlib.Path(folder)).run(first, steps)} % in use")
+        toggle_local(first)
+        with open(second, "r+b") as disk:
+            end = disk.seek(disks.drbd_metadata(second).bytes)
+            metadata = disk.read()
+            subprocess.run(["cp", "--sparse=always", first, second], check=True)
+            os.pwrite(disk.fileno(), metadata, end)
+
+    def make_tables(self):
+        def make(site):
+            page = pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()
+            wait_for(f"the page of {site}", lambda: self.send("data2", site, {"tables.php": page}) or True, UP_S)
+            self.wait_tables(site, f"?to={self.size.tables}")
+            say(f"{site} has its tables")
+
+        self.do("data1", "drain", timeout=UP_S)
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            list(pool.map(make, self.size.site_names()))
+        self.do("data1", "undrain", timeout=UP_S)
+        self.wait_home(UP_S)
+
+    # --- using it
+
+    def wait_page(self, site, path):
+        def page():
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                status, body = self.get(path, site, 600)
+                if status == 200:
+                    return body
+            return time.sleep(2)
+        return wait_for(f"{site}{path}", page, 900)
+
+    def wait_tables(self, site, query=""):
+        assert json.loads(self.wait_page(site, f"/tables.php{query}")) == [self.size.tables, sum(range(self.size.tables + 1))], site
+
+    def apply_with(self, lines):
+        """And with the service `reader` on the data nodes."""
+        folder = pathlib.Path(self.directory, "applied")
+        profile = pathlib.Path(TOP, "profiles/data.profile").read_text()
+        for name, text in {"cluster.conf": lines + self.cluster_file(), "services/reader.service": READER,
+                           "profiles/data.profile": profile.replace("\nservices = ", "\nservices = reader ", 1)}.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text)
+        self.demo("apply", str(folder), timeout=UP_S)
+
+    def read_all(self):
+        """Both data nodes at once, so that each has locks that the other one masters."""
+        def read(node):
+            self.do(node, "kill", "reader", "USR1")
+            return int(wait_for(f"{node} reads", lambda: time.sleep(10) or re.search(r"read (\d+) files\n$", self.do(node, "log", "reader")), LONG_S)[1])
+
+        self.apply_with("")
+        assert at_once(*(lambda node=node: read(node) for node in of_role("data"))) == [self.size.files] * 2
+
+    def fill_caches(self):
+        """After read_all(): both read again, until they hold as many locks as they ever do."""
+        def is_full(node):
+            return self.inodes(node) >= min(self.size.files, self.inodes(node, "max_cached_inodes"))
+
+        for node in of_role("data"):
+            self.do(node, "kill", "reader", "USR1")
+        wait_for("full caches", lambda: all(map(is_full, of_role("data"))) or time.sleep(2), LONG_S)
+        for node in of_role("data"):
+            self.do(node, "restart", "reader", timeout=UP_S)
+
+    def inodes(self, node, which="cached_inodes"):
+        return int(self.read(node, f"/sys/fs/ocfs2/drbd0/{which}"))
+
+    @contextlib.contextmanager
+    def backups(self):
+        """A new repository, so the first backup of each site starts at once."""
+        port = free_port()
+        pathlib.Path(self.repository).unlink(missing_ok=True)
+        lead(self.repository, port)
+        with tempfile.TemporaryDirectory() as folder, peers.running(peers.rest_server(pathlib.Path(folder), f"127.0.0.1:{port}")):
+            self.apply_with(f"backup = rest:http://{OUTSIDE}:8000/{os.path.basename(folder)}\n")
+            try:
+                yield
+            finally:
+                self.apply_with("")
+
+    def count_old_files(self, node, folder):
+        """Those that still start with their names, on the stopped disk."""
+        tools, count = disks.Tools(os.path.join(self.image("data"), "initrd"), folder / f"tools-{node}"), 0
+        for site in [BLOG, *self.size.site_names()]:
+            tools.run("debugfs.ocfs2", "-R", f"rdump /{site} {folder}", self.disk(node))
+            count += sum(path.read_bytes().startswith(f"{path.name}\0".encode()) for path in folder.glob(f"{site}/old-*/*"))
+            shutil.rmtree(folder / site)
+        return count
+
+
+@contextlib.contextmanager
+def own_machines(size):
+    cluster = Cluster(size)
+    os.makedirs(cluster.directory, exist_ok=True)
+    cluster.make_site()
+    try:
+        cluster.up()
+        yield cluster
+    finally:
+        cluster.reset()
