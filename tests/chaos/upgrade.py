@@ -43,11 +43,18 @@ class Cluster(nodes.Cluster):
         subprocess.run(["git", "-C", self.earlier, "checkout", "--quiet", "--detach", self.commit], check=True)
         self.state.make()
         nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, database="--database" in options).prepare(print)
-        return super().up(*options)
+        super().up(*options)
+        self.first_features = self.features()
+
+    def features(self):
+        with open(os.path.join(self.state.disks, "data1-data.raw"), "rb") as disk:
+            return os.pread(disk.fileno(), 4, 8192 + 0xe0)
 
     def upgrade(self, node):
         """As docs/OPERATE.md has it."""
         assert self.do(node, "version") == version_in(self.earlier_build), f"{node} does not run the earlier release"
+        if node in faults.DATA:
+            assert self.features() == self.first_features, "the filesystem has changed its format under a node of the earlier release"
         self.behind.remove(node)
         faults.restart(self, node)
         assert self.do(node, "version") == version_in(nodes.BUILD), f"{node} does not run this checkout's program"

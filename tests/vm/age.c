@@ -82,9 +82,11 @@ static void age(long percent)
 /* Small files, until one is refused. */
 static void crowd(long blocks)
 {
-	for (long count = 0; allocate("new", count, count % (blocks + 1)); count++)
-		continue;
-	printf("crowd %ld\n", used_percent());
+	long count = 0;
+
+	while (allocate("new", count, count % (blocks + 1)))
+		count++;
+	printf("crowd %ld %ld\n", used_percent(), count);
 }
 
 static void migrate(long steps)

@@ -41,10 +41,10 @@ def test_a_disk_that_once_was_nearly_full_takes_new_files_until_it_is_full(ager,
     """A disk of format 6. Its migration is cut by a loss of power after each step."""
     disk = ager.format(tmp_path / "disk", "nodiscontig-bg", 256)
     assert first_alarm(disk) == ""
-    aged, = ager.run(disk, "age:97", stock=True)["age"]
+    ager.run(disk, "age:97", stock=True)
     assert "Upgrade" in first_alarm(disk)
-    refused, = ager.run(disk, "crowd:6 migrate:1 cut")["crowd"]
-    assert aged < refused < 70, "the alarm comes before the refusal"
+    percent, files = ager.run(disk, "crowd:6 migrate:1 cut")["crowd"]
+    assert percent < 70 and files > 100, "the alarm comes before the refusal"
     ager.run(disk, "migrate:2 cut")
     assert first_alarm(disk) == ""
     assert ager.run(disk, "crowd:6")["crowd"][0] >= 97

@@ -72,3 +72,9 @@ def test_the_fix_applies_to_every_source_that_the_archive_holds(tmp_path):
         for patch in sum(ocfs2.PATCHES.values(), []):
             ocfs2.apply(patch, str(tree))
         print(f"{version}: applies")
+
+
+@pytest.mark.parametrize("patch", sum(ocfs2.PATCHES.values(), []), ids=os.path.basename)
+def test_each_patch_names_a_test_that_exists(patch):
+    path, _, name = pathlib.Path(patch).read_text().partition("\n---\nTest: ")[2].split()[0].partition("::")
+    assert f"def {name}" in (TOP / path).read_text()

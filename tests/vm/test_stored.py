@@ -155,3 +155,18 @@ def test_format_2_keeps_files_settings_and_rows_and_its_myisam_table_is_converte
         assert upgrade.code == 0, upgrade.err + cluster.do("data1", "log", "database-tend@db")
         assert sql("SELECT VERSION()")[0].startswith("11.8.")
         assert sql("SELECT COUNT(*), SUM(id), (SELECT COUNT(*) FROM old) FROM orders") == ["500", "125250", "3"]
+
+
+def test_format_6_becomes_format_7_with_the_sites_online(monkeypatch):
+    monkeypatch.setenv("DEMO_OPTIONS", "")
+    with unpacked(6) as cluster:
+        cluster.up("--database")
+        cluster.wait_home()
+        for node in of_role("data"):
+            wait_for(f"format 7 on {node}", lambda: cluster.read(node, "/sys/fs/ocfs2/drbd0/discontig_bg") == "1\n", 700)
+        was_not_copied_anew(cluster)
+        cluster.demo("kill", "data1")
+        for site in ("a.example", "rests.example"):
+            for path, words in (("/note.txt", "stored-by-141e51e"), ("/größe.txt", "umlaut"),
+                                ("/sql.php?q=SELECT COUNT(*), SUM(id) FROM orders", "600 180300")):
+                wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site)[1].split() == words.split())
