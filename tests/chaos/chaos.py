@@ -25,6 +25,7 @@ sys.path[:0] = [os.path.join(TOP, "tests", "vm"), os.path.dirname(os.path.abspat
 import clients as visitors  # noqa: E402
 import evidence  # noqa: E402
 import faults  # noqa: E402
+import kernel_faults  # noqa: E402
 import nodes  # noqa: E402
 import upgrade  # noqa: E402
 from consoles import Watch  # noqa: E402
@@ -341,6 +342,8 @@ class Chaos:
         for line in evidence.examine(run.crowd.attempts(), run.share_of(), disk_files(self.cluster),
                                      os.path.join(self.cluster.image("data"), "initrd"), os.path.join(self.options.directory, "evidence")):
             run.complain(line)
+        for report in kernel_faults.take("stall"):  # a paused machine reports one
+            run.complain(report)
 
     def again(self):
         options = self.options

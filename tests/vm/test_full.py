@@ -138,6 +138,7 @@ def test_the_largest_site_is_saved(aged, figure):
         assert job(LARGEST)["note"] == ""
 
 
+@pytest.mark.kernel_faults("stall")
 def test_chaos(aged):
     aged.fill_caches()
     end = time.monotonic() + CHAOS_S
