@@ -19,6 +19,7 @@ ON_DATA_NODE = {
     "apply": "settings-store", "site": "settings-store", "fill": "share-files", "certificate": "certificates", "quota": "quota-watch",
     "database": "database-tend", "database access": "database-place", "lease move": None, "config": None, "site list": None,
     "backup": "backup", "restore": "backup", "site clone": "backup", "site purge": "backup", "events": None, "notify": None, "cache": None,
+    "verify": "disk-verify",
 }
 COMMANDS_OTHERS = ("apply", "site add", "site remove", "site rename", "lease move")  # only the nodes in `operators` may
 ON_ANY_NODE = ("members", "lease", "timers", "help", "config", "site list", "diagram")
@@ -75,6 +76,8 @@ def choose(transport: Transport, command: Command) -> Node:
         return first_ready(transport, [node for node in cluster.vms if node.role == "php"], "turn-away")  # it starts after the sites
     if command.verb in ("drain", "undrain") and command.arguments:
         return cluster.node(command.arguments[0])
+    if command.action == "verify repair" and len(command.arguments) > 1:
+        return cluster.node(command.arguments[1])
     if key not in ON_DATA_NODE:
         usage = subprocess.run([os.environ["SUPERVISOR"], "help", command.verb], capture_output=True, text=True, check=False)
         if usage.returncode != 0:
