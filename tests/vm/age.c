@@ -6,6 +6,7 @@
 #define _GNU_SOURCE
 #endif
 #include <glob.h>
+#include <libgen.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -272,6 +273,38 @@ static void fill_sites(long files)
 	printf("sites %ld\n", used_percent());
 }
 
+static void copy_file(FILE *from, char *path, size_t bytes)
+{
+	static char content[1 << 20];
+	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644);
+	struct stat owner;
+
+	need(fd >= 0 && stat(dirname(path), &owner) == 0 &&
+		     fchown(fd, owner.st_uid, owner.st_gid) == 0,
+	     path);
+	for (size_t part; (part = bytes < sizeof(content) ? bytes : sizeof(content)); bytes -= part)
+		need(fread(content, part, 1, from) == 1 &&
+			     write(fd, content, part) == (ssize_t)part,
+		     path);
+	close(fd);
+}
+
+/* From /dev/vdb: a line "PATH BYTES" before each content. A file gets the owner of its folder. */
+static void copy(long unused)
+{
+	FILE *from = fopen("/dev/vdb", "r");
+	char line[256];
+	(void)unused;
+
+	need(from != NULL, "/dev/vdb");
+	while (fgets(line, sizeof(line), from) && line[0] == '/') {
+		char *bytes = line, *path = strsep(&bytes, " ");
+		need(bytes != NULL, path);
+		copy_file(from, path, strtoul(bytes, NULL, 10));
+	}
+	fclose(from);
+}
+
 static void run_step(char *step)
 {
 	static const struct {
@@ -290,6 +323,7 @@ static void run_step(char *step)
 		     {"orphans", orphans},
 		     {"wait", wait_for_use},
 		     {"sites", fill_sites},
+		     {"copy", copy},
 		     {0}};
 	const char *name = strsep(&step, ":");
 	size_t i = 0;

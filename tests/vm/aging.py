@@ -16,12 +16,16 @@ class Ager:
         format_disk(self.parts, disk, f"{features},usrquota", mib)
         return disk
 
-    def run(self, disk, steps, stock=False):
-        """Step -> the numbers that it has printed. `stock`: with Debian's module."""
+    def run(self, disk, steps, stock=False, files=()):
+        """Step -> the numbers that it has printed. `stock`: with Debian's module. `files`: (path, content) for the step `copy`."""
         archive = self.folder / ("stock" if stock else "patched")
         if not archive.exists():
             initrd(self.parts, archive, stock)
-        text = lines_until(boot(self.parts, archive, disk, steps, "panic_on_warn=1 mitigations=off"), "ENDED\n", STEPS_S)
+        with open(self.folder / "to-copy", "wb") as stream:
+            stream.writelines(f"{path} {len(content)}\n".encode() + content for path, content in files)
+            stream.write(b"the end\n" + bytes(4096))
+        drive = ["-drive", f"if=none,id=files,file={stream.name},format=raw", "-device", "virtio-blk-pci,drive=files"]
+        text = lines_until(boot(self.parts, archive, disk, steps, "panic_on_warn=1 mitigations=off", drive), "ENDED\n", STEPS_S)
         assert "ENDED\n" in text, text[-3000:]
         return {name: [int(word) for word in numbers.split()] for name, numbers in re.findall(r"(?m)^([a-z]+) ([\d ]+)$", text)}
 

@@ -3,7 +3,6 @@
 Delete CACHE/full-cluster to have them made again.
 """
 
-import concurrent.futures
 import contextlib
 import dataclasses
 import http.client
@@ -123,16 +122,17 @@ class Cluster(nodes.Cluster):
         copy_state(empty, self.state.path)
         self.offline("age:97")
         self.boot()
-        self.make_tables()
+        self.wait_seeds(self.size.sites)
         self.demo("down", timeout=UP_S)
-        self.offline(f"sites:{self.size.files}")
+        self.offline(f"copy sites:{self.size.files}", self.with_tables)
 
-    def offline(self, steps):
+    def offline(self, steps, files=lambda *_: ()):
         """One VM without DRBD and cluster locks is many times faster. Both disks get the result, and keep their own DRBD metadata."""
         first, second = sorted(map(self.disk, of_role("data")), key=lambda path: not disks.drbd_metadata(path).flags & disks.DRBD_WAS_UP_TO_DATE)
         toggle_local(first)
         with tempfile.TemporaryDirectory() as folder:
-            say(f"{steps}: {Ager(pathlib.Path(folder)).run(first, steps)} % in use")
+            used = Ager(pathlib.Path(folder)).run(first, steps, files=files(first, pathlib.Path(folder)))
+            say(f"{self.size.name}: percent in use after {used}")
         toggle_local(first)
         with open(second, "r+b") as disk:
             end = disk.seek(disks.drbd_metadata(second).bytes)
@@ -140,18 +140,21 @@ class Cluster(nodes.Cluster):
             subprocess.run(["cp", "--sparse=always", first, second], check=True)
             os.pwrite(disk.fileno(), metadata, end)
 
-    def make_tables(self):
-        def make(site):
-            page = pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()
-            wait_for(f"the page of {site}", lambda: self.send("data2", site, {"tables.php": page}) or True, UP_S)
-            self.wait_tables(site, f"?to={self.size.tables}")
-            say(f"{site} has its tables")
+    def tools(self, folder):
+        return disks.Tools(os.path.join(self.image("data"), "initrd"), folder)
 
-        self.do("data1", "drain", timeout=UP_S)
-        with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            list(pool.map(make, self.size.site_names()))
-        self.do("data1", "undrain", timeout=UP_S)
-        self.wait_home(UP_S)
+    def with_tables(self, disk, folder):
+        """The database's files after the image's server has made the tables, on this host. Each has its number as its one row."""
+        tools, sites = self.tools(folder / "tools"), self.size.site_names()
+        tools.run("debugfs.ocfs2", "-R", f"rdump /.database/files {folder}", disk)
+        statements = "".join(f"CREATE OR REPLACE TABLE {site.replace('.', '_')}.old{number} (n INT PRIMARY KEY) SELECT {number} AS n;\n"
+                             for site in sites for number in range(1, self.size.tables + 1))
+        done = tools.run("mariadbd", "--no-defaults", "--bootstrap", f"--datadir={folder}/files", f"--lc-messages-dir={tools.root}/usr/share/mysql",
+                         "--innodb-data-file-path=ibdata1:4M:autoextend", "--innodb-log-file-size=32M", "--aria-log-file-size=8M",
+                         "--debug-no-sync", "--innodb-flush-log-at-trx-commit=0", answer=statements)
+        assert done.returncode == 0, done.stderr[-2000:]
+        yield from ((f"/data/.database/{path.relative_to(folder)}", path.read_bytes()) for path in folder.glob("files/**/*") if path.is_file())
+        yield from ((f"/data/{site}/tables.php", pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()) for site in sites)
 
     # --- using it
 
@@ -164,8 +167,8 @@ class Cluster(nodes.Cluster):
             return time.sleep(2)
         return wait_for(f"{site}{path}", page, 900)
 
-    def wait_tables(self, site, query=""):
-        assert json.loads(self.wait_page(site, f"/tables.php{query}")) == [self.size.tables, sum(range(self.size.tables + 1))], site
+    def wait_tables(self, site):
+        assert json.loads(self.wait_page(site, "/tables.php")) == [self.size.tables, sum(range(self.size.tables + 1))], site
 
     def apply_with(self, lines):
         """And with the service `reader` on the data nodes."""
@@ -215,7 +218,7 @@ class Cluster(nodes.Cluster):
 
     def count_old_files(self, node, folder):
         """Those that still start with their names, on the stopped disk."""
-        tools, count = disks.Tools(os.path.join(self.image("data"), "initrd"), folder / f"tools-{node}"), 0
+        tools, count = self.tools(folder / f"tools-{node}"), 0
         for site in [BLOG, *self.size.site_names()]:
             tools.run("debugfs.ocfs2", "-R", f"rdump /{site} {folder}", self.disk(node))
             count += sum(path.read_bytes().startswith(f"{path.name}\0".encode()) for path in folder.glob(f"{site}/old-*/*"))

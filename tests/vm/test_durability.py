@@ -84,12 +84,12 @@ def format_disk(parts, disk, features="nodiscontig-bg", mib=128):
                     "-T", "mail", f"--fs-features={features}", disk], check=True, capture_output=True)  # fmt: skip
 
 
-def boot(parts, archive, disk, mode, options=""):
+def boot(parts, archive, disk, mode, options="", more=()):
     return subprocess.Popen(
         ["qemu-system-x86_64", "-machine", "q35,hpet=off", "-accel", "tcg", "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+rdrand", "-m", "256",
          "-nodefaults", "-no-reboot", "-display", "none", "-serial", "stdio", "-kernel", parts[1], "-initrd", archive,
          "-append", f"console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check cryptomgr.notests {options} -- {mode}",
-         "-drive", f"if=none,id=d,file={disk},format=raw,cache=unsafe", "-device", "virtio-blk-pci,drive=d"],
+         "-drive", f"if=none,id=d,file={disk},format=raw,cache=unsafe", "-device", "virtio-blk-pci,drive=d", *more],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)  # fmt: skip
 
 
