@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "services/database/client.h"
+#include "services/database/dump_floats.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 
@@ -41,6 +42,8 @@ struct dump_plan {
 	char history[8];			     /* the response to HISTORY */
 	char option[BROKEN_VIEWS_MAX][OPTION_BYTES]; /* --ignore-table=DATABASE.VIEW */
 	size_t count;
+	bool has_floats;
+	pid_t relay; /* dump_floats.h */
 };
 
 static int make_plan(const struct database *database, struct dump_plan *plan)
@@ -53,6 +56,7 @@ static int make_plan(const struct database *database, struct dump_plan *plan)
 		return -1;
 	fprintf(client.to, BROKEN_VIEWS, database->name, database->name, BROKEN_VIEWS_MAX);
 	fprintf(client.to, HISTORY, database->name, database->name);
+	fprintf(client.to, "SELECT EXISTS (SELECT 1 " FLOAT_COLUMNS ");\n", database->name);
 	plan->count = 0;
 	while ((answered = client_answer(&client, line, sizeof(line), -1, STALL_MS)) > 0 && *line &&
 	       plan->count < BROKEN_VIEWS_MAX) {
@@ -65,6 +69,9 @@ static int make_plan(const struct database *database, struct dump_plan *plan)
 	if (answered > 0)
 		answered =
 			client_answer(&client, plan->history, sizeof(plan->history), -1, STALL_MS);
+	if (answered > 0)
+		answered = client_answer(&client, line, sizeof(line), -1, STALL_MS);
+	plan->has_floats = answered > 0 && *line == '1';
 	if (answered == 0) {
 		log_warnx("the server has not listed the views for %d minutes", STALL_MS / 60000);
 		kill(client.pid, SIGKILL);
@@ -73,8 +80,10 @@ static int make_plan(const struct database *database, struct dump_plan *plan)
 	return answered > 0 ? 0 : -1;
 }
 
-static void report_omissions(struct dump_plan *plan)
+static void report_omissions(const struct database *database, struct dump_plan *plan)
 {
+	if (plan->has_floats && database->host)
+		dump_floats_are_short(database);
 	for (size_t i = 0; i < plan->count; i++)
 		log_warnx("the view %s is broken, and is not in the dump",
 			  client_printable(strchr(plan->option[i], '=') + 1));
@@ -84,13 +93,14 @@ static void report_omissions(struct dump_plan *plan)
 }
 
 /* Without --hex-blob: it doubles a row, and the server would refuse to load one of 33 MB. */
-static pid_t start_dump(const struct database *database, struct dump_plan *plan, int out)
+static pid_t start_writer(const struct database *database, const char *socket,
+			  struct dump_plan *plan, int out)
 {
 	const char *host = database->host;
 	const char *argument[OPTIONS_MAX + BROKEN_VIEWS_MAX] = {CLIENT_DUMP,
 								CLIENT_OPTIONS,
 								host ? "--host" : "--socket",
-								host ? host : database->socket,
+								host ? host : socket,
 								"--user",
 								host ? database->name : "root",
 								"--single-transaction",
@@ -100,8 +110,6 @@ static pid_t start_dump(const struct database *database, struct dump_plan *plan,
 								"--max-allowed-packet=256M"};
 	size_t count = 0;
 
-	if (make_plan(database, plan) < 0)
-		return -1;
 	while (argument[count])
 		count++;
 	for (size_t i = 0; i < plan->count; i++)
@@ -117,13 +125,43 @@ static pid_t start_dump(const struct database *database, struct dump_plan *plan,
 	return writer;
 }
 
+/* Call end_relay() when the writer has ended. */
+static pid_t start_dump(const struct database *database, struct dump_plan *plan, int out)
+{
+	char socket[FLOATS_SOCKET_BYTES];
+
+	plan->relay = -1;
+	if (make_plan(database, plan) < 0)
+		return -1;
+	if (!plan->has_floats || database->host)
+		return start_writer(database, database->socket, plan, out);
+	const int listener = dump_floats_listen(socket);
+	if (listener < 0)
+		return -1;
+	const pid_t writer = start_writer(database, socket, plan, out);
+	if (writer > 0)
+		plan->relay = dump_floats_relay(listener, writer, database);
+	if (writer > 0 && plan->relay < 0)
+		kill(writer, SIGKILL);
+	close(listener);
+	return writer;
+}
+
+static void end_relay(const struct dump_plan *plan)
+{
+	if (plan->relay > 0 && kill(plan->relay, SIGKILL) == 0)
+		client_ended_well(plan->relay);
+}
+
 int dump_print(const struct database *database, int fd)
 {
 	static struct dump_plan plan;
+	const bool written = client_ended_well(start_dump(database, &plan, fd));
 
-	if (!client_ended_well(start_dump(database, &plan, fd)))
+	end_relay(&plan);
+	if (!written)
 		return -1;
-	report_omissions(&plan);
+	report_omissions(database, &plan);
 	return 0;
 }
 
@@ -171,12 +209,13 @@ int dump_write(const struct database *database, const char *preamble, int fd)
 	const pid_t writer = start_dump(database, &plan, between[1]);
 	close(between[1]);
 	const bool written = writer > 0 && await_writer(writer, fd);
+	end_relay(&plan);
 	if (!client_ended_well(packer) || !written)
 		return -1;
 	if (fsync(fd) < 0) {
 		log_warn("write the dump");
 		return -1;
 	}
-	report_omissions(&plan);
+	report_omissions(database, &plan);
 	return 0;
 }

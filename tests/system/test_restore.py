@@ -15,8 +15,8 @@ from backup_cluster import A, B, h, log_for_a_failure, pytestmark  # noqa: F401
 from supervised import wait_for
 
 STALE_TRIGGER = ("CREATE TABLE a (n INT, old INT)", "CREATE TRIGGER stale BEFORE UPDATE ON a FOR EACH ROW SET NEW.old = 1", "ALTER TABLE a DROP old")
-# Its dump does not load: both values become the same number there.
-UNLOADABLE = "CREATE TABLE f (n FLOAT PRIMARY KEY)", "INSERT INTO f VALUES (1.0000001), (1.0000002)"
+# Its dump does not load: both values become the same string there.
+UNLOADABLE = "CREATE TABLE f (n ENUM('', 'b') PRIMARY KEY)", "INSERT IGNORE INTO f VALUES (''), ('no member')"
 
 
 class Shop:
@@ -100,6 +100,15 @@ def test_a_trigger_that_names_a_dropped_column_costs_no_table(shop):
     assert shop.settled()[1] == ["a", "posts", "today"]
     shop.restore("--back")
     assert shop.settled()[1] == ["a", "posts", "today", "newest"]
+
+
+def test_a_float_keeps_all_its_digits(shop):
+    """The dump had six, so a place moved and two keys became one."""
+    shop.page("CREATE TABLE f (n FLOAT PRIMARY KEY)", "INSERT INTO f VALUES (1.0000001), (1.0000002)")
+    shop.run("backup", "now", A)
+    shop.page("DELETE FROM f")
+    shop.restore()
+    assert shop.page("SELECT ROUND(n, 7) FROM f") == ["1.0000001", "1.0000002"]
 
 
 def test_a_dump_that_does_not_load_replaces_nothing_and_is_not_deleted(shop):
