@@ -72,9 +72,8 @@ static bool prove(const char *site, const char *path, const char *guarded)
 {
 	const struct database database = database_of(site, NULL);
 	struct load_file file;
-	const bool good =
-		open_dump(&file, &database, path) &&
-		scratch_try(CLIENT_SOCKET, guarded, (struct load_file *[]){&file}, 1) == 1;
+	const bool good = open_dump(&file, &database, path) &&
+			  scratch_try(&database, guarded, (struct load_file *[]){&file}, 1) == 1;
 
 	load_file_close(&file);
 	return good;
@@ -157,5 +156,5 @@ void site_database_drop(const char *site)
 			   name, name, name, name) < 0)
 		fatalx("cannot drop the database %s", name);
 	scratch_sweep(CLIENT_SOCKET);
-	copy_remove(DATA "/" COPY_FOLDER, site, time(NULL));
+	copy_remove(DATA "/" COPY_FOLDER, site, COPY_LATEST);
 }

@@ -1,12 +1,12 @@
 #include "services/database/copy.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/database/dump.h"
 #include "services/database/dump_filter.h"
 #include "services/database/facts.h"
 #include "src/base/log.h"
@@ -40,12 +40,13 @@ int copy_write(const struct database *database, int fd)
 	return dump_write(database, preamble, fd);
 }
 
-time_t copy_find(const char *folder, const char *site, time_t until, char path[PATH_MAX])
+time_t copy_find(const char *folder, const char *site, const char *suffix, time_t until,
+		 char path[PATH_MAX])
 {
 	time_t last = 0;
 	glob_t found;
 
-	snprintf(path, PATH_MAX, "%s/%s." ANY_STAMP DUMP_SUFFIX, folder, site);
+	snprintf(path, PATH_MAX, "%s/%s." ANY_STAMP "%s", folder, site, suffix);
 	if (glob(path, 0, NULL, &found) != 0)
 		return 0;
 	for (char **each = found.gl_pathv; *each; each++) {
@@ -61,15 +62,15 @@ time_t copy_find(const char *folder, const char *site, time_t until, char path[P
 }
 
 time_t copy_keep(const struct database *database, const char *folder, const char *site,
-		 char path[PATH_MAX])
+		 const char *suffix, char path[PATH_MAX])
 {
-	const time_t last = copy_find(folder, site, COPY_LATEST, path);
+	const time_t last = copy_find(folder, site, suffix, COPY_LATEST, path);
 	const time_t now = time(NULL) > last ? time(NULL) : last + 1;
 	char stamp[32], draft[PATH_MAX + 8], parent[PATH_MAX];
 	struct tm utc;
 
 	strftime(stamp, sizeof(stamp), STAMP, gmtime_r(&now, &utc));
-	snprintf(path, PATH_MAX, "%s/%s.%s.%d" DUMP_SUFFIX, folder, site, stamp, (int)getpid());
+	snprintf(path, PATH_MAX, "%s/%s.%s.%d%s", folder, site, stamp, (int)getpid(), suffix);
 	snprintf(draft, sizeof(draft), "%s.new", path);
 	snprintf(parent, sizeof(parent), "%s/..", folder); /* the folder may be new */
 	const int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -85,17 +86,55 @@ time_t copy_keep(const struct database *database, const char *folder, const char
 	return 0;
 }
 
+struct pin {
+	char path[PATH_MAX + sizeof(COPY_PIN)];
+};
+
+static struct pin pin_of(const char *path)
+{
+	struct pin pin;
+
+	snprintf(pin.path, sizeof(pin.path), "%s" COPY_PIN, path);
+	return pin;
+}
+
+int copy_pin(const char *folder, const char *path)
+{
+	const int fd = open(pin_of(path).path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	if (fd >= 0 && close(fd) == 0 && replace_sync_directory(folder) == 0)
+		return 0;
+	log_warn("create %s" COPY_PIN, path);
+	return -1;
+}
+
+int copy_unpin(const char *path)
+{
+	if ((utimensat(AT_FDCWD, path, NULL, 0) == 0 || errno == ENOENT) &&
+	    unlink(pin_of(path).path) == 0)
+		return 0;
+	log_warn("remove %s" COPY_PIN, path);
+	return -1;
+}
+
+static bool has_expired(const char *path, time_t until)
+{
+	struct stat st;
+
+	return strcmp(strrchr(path, '.'), COPY_PIN) != 0 && lstat(pin_of(path).path, &st) < 0 &&
+	       lstat(path, &st) == 0 && st.st_mtime <= until;
+}
+
 void copy_remove(const char *folder, const char *site, time_t until)
 {
 	char pattern[PATH_MAX];
-	struct stat st;
 	glob_t found;
 
 	snprintf(pattern, sizeof(pattern), "%s/%s." ANY_STAMP, folder, site);
 	if (glob(pattern, 0, NULL, &found) != 0)
 		return;
 	for (char **path = found.gl_pathv; *path; path++)
-		if (lstat(*path, &st) == 0 && st.st_mtime <= until && unlink(*path) < 0)
+		if ((until == COPY_LATEST || has_expired(*path, until)) && unlink(*path) < 0)
 			log_warn("remove %s", *path);
 	globfree(&found);
 }

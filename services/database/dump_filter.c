@@ -492,6 +492,8 @@ static void send_program(const struct dump_filter *filter, struct output *out)
 /* mariadb-dump changes the delimiter for each program except a view. */
 static bool is_in_part(struct sql_reader *sql, enum dump_part part)
 {
+	if (part == DUMP_DROPS)
+		return is_own_mark(sql) || sql_is(sql, sql->first, "set");
 	if (part == DUMP_ALL || database_clause(sql).kind != SQL_END)
 		return true;
 	if (is_own_mark(sql))

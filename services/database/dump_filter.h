@@ -21,7 +21,7 @@
 	"BEGIN NOT ATOMIC FOR o IN (\nSELECT IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')"
 
 /* Programs are triggers, views, routines and events. Only our own dumps can be split. */
-enum dump_part { DUMP_ALL, DUMP_TABLES, DUMP_PROGRAMS };
+enum dump_part { DUMP_ALL, DUMP_TABLES, DUMP_PROGRAMS, DUMP_DROPS };
 
 /* Set the first two members, and all else to zero. */
 struct dump_filter {

@@ -55,9 +55,15 @@ static bool is_suspended(const struct watched_site *site)
 	return site->share && site->share->suspended;
 }
 
+static uint64_t size_of_loan(const struct watched_site *site)
+{
+	return site->loan.table_bytes + site->loan.program_bytes;
+}
+
 static uint64_t size_of(const struct watched_site *site)
 {
-	return site->table_bytes + site->program_bytes;
+	return site->table_bytes + site->program_bytes +
+	       (site->loan.state == LOAN_STUCK ? size_of_loan(site) : 0);
 }
 
 static uint64_t size_allowed(const struct watched_site *site)
@@ -162,12 +168,16 @@ static enum excess judge_session(const struct server_view *view, const struct se
 				 uint32_t count)
 {
 	const struct watched_site *site = s->site;
-	const uint64_t age_ms = MAX(s->running ? s->statement_ms : 0, s->transaction_ms);
+	/* A backup has each table in one transaction, however large it is. */
+	const uint64_t age_ms = MAX(s->running ? s->statement_ms : 0,
+				    s->trial == TRIAL_OF_ROOT ? 0 : s->transaction_ms);
 
-	if (s->event && count > site->limits.connections)
+	if ((s->event || s->trial == TRIAL_OF_OWNER) && count > site->limits.connections)
 		return EXCESS_CONNECTIONS;
-	if (age_ms > site->limits.time_ms && !s->local)
+	if (age_ms > site->limits.time_ms && (!s->local || s->trial))
 		return EXCESS_TIME;
+	if (s->trial && view->ibtmp_growth > 0 && site->ibtmp_bytes > temporary_allowed(site))
+		return EXCESS_TEMPORARY;
 	if (site->temporary_bytes + site->undo_bytes > temporary_allowed(site) &&
 	    (s->running || s->in_transaction))
 		return EXCESS_TEMPORARY;
@@ -188,7 +198,7 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		struct session *s = &view->session[i];
 		if (s->site != site)
 			continue;
-		if (is_suspended(site) && (!s->local || view->disk == DISK_WELL)) {
+		if (is_suspended(site) && !s->trial && (!s->local || view->disk == DISK_WELL)) {
 			s->kill = !s->local;
 			continue;
 		}
@@ -212,6 +222,31 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		site->busy_since_ms = view->now_ms;
 	if (view->now_ms - site->busy_since_ms >= BUSY_ALARM_MS)
 		note(view, site, EXCESS_CPUS);
+}
+
+static void judge_loan(struct server_view *view, struct watched_site *site)
+{
+	struct loan *loan = &site->loan;
+	const uint64_t bytes = size_of_loan(site) + site->temporary_bytes + site->undo_bytes;
+	const bool fits = bytes + site->ibtmp_bytes <= temporary_allowed(site);
+	const bool allowed = fits && view->disk == DISK_WELL && site->share && !is_suspended(site);
+	bool held = false;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (s->site != site || s->trial)
+			continue;
+		if (s->borrows && loan->state == LOAN_NONE && allowed)
+			*loan = (struct loan){.state = LOAN_NEW, .borrower = s->id};
+		if (s->id == loan->borrower)
+			held = true;
+		if (loan->state == LOAN_NONE ? s->borrows : s->id == loan->borrower && !allowed)
+			s->kill = true;
+	}
+	if (loan->state == LOAN_OPEN && !fits)
+		note(view, site, EXCESS_TEMPORARY);
+	if (loan->state == LOAN_OPEN && (!held || !allowed))
+		loan->state = LOAN_ENDED;
 }
 
 /* A page can open connections and never log in. */
@@ -255,6 +290,7 @@ void limits_judge(struct server_view *view)
 	for (size_t i = 0; i < view->site_count; i++) {
 		judge_size(view, &view->site[i]);
 		judge_sessions(view, &view->site[i]);
+		judge_loan(view, &view->site[i]);
 	}
 }
 
@@ -343,6 +379,9 @@ void limits_print_alarm(const struct server_view *view, FILE *to)
 	for (size_t i = 0; i < view->site_count; i++) {
 		const struct watched_site *site = &view->site[i];
 		print_size(view, site, to);
+		if (site->loan.state == LOAN_STUCK)
+			fputs(" has a scratch database that cannot be dropped: see the log",
+			      part(to, limits_site_name(site)));
 		for (enum excess excess = 0; excess < EXCESSES; excess++)
 			if (view->now_ms < site->excess_until_ms[excess])
 				print_excess(site, excess, part(to, limits_site_name(site)));

@@ -10,6 +10,9 @@
  * 4. A site's running queries together have the scheduling weight of `cpus` threads.
  * 5. A suspended site loses its sessions, and EVENT, without which the server runs none of its
  *    events. Only an operator can write then, so only the disk limits its size.
+ * 6. The sessions of a trial (scratch.h) count as the site's, also while it is suspended.
+ * 7. An owner can borrow one scratch database at a time. It counts as temporary data, and is the
+ *    first to go. If it cannot be dropped, it counts for the site's size.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H
@@ -44,6 +47,14 @@ enum excess {
 
 enum disk_state { DISK_WELL, DISK_LOW, DISK_FULL };
 
+/* A scratch database that the site's owner has borrowed. loan.h ends all states but LOAN_OPEN. */
+struct loan {
+	enum { LOAN_NONE, LOAN_NEW, LOAN_OPEN, LOAN_ENDED, LOAN_STUCK } state;
+	uint64_t borrower; /* the id of a session */
+	uint64_t table_bytes, program_bytes;
+	pid_t child;
+};
+
 struct watched_site {
 	const struct cluster_share
 		*share;		       /* NULL: an account that the cluster file does not name */
@@ -63,6 +74,7 @@ struct watched_site {
 	uint64_t ibtmp_bytes; /* what it added to InnoDB's temporary file, which never shrinks */
 	uint64_t size_before_low; /* its size when the disk was last well */
 	uint64_t busy_since_ms;
+	struct loan loan;
 	uint64_t excess_until_ms[EXCESSES]; /* the alarm names it until then */
 
 	/* Verdicts. */
@@ -76,8 +88,10 @@ struct session {
 	pid_t thread;
 	struct watched_site *site; /* NULL: not logged in */
 	bool running, event, in_transaction, writes;
-	bool local; /* by the socket file: an operator's `database load` */
-	bool kill;  /* verdict */
+	bool local;   /* by the socket file: an operator's `database load` */
+	bool borrows; /* it runs SCRATCH_REQUEST */
+	enum { TRIAL_NONE, TRIAL_OF_ROOT, TRIAL_OF_OWNER } trial;
+	bool kill; /* verdict */
 };
 
 struct server_view {
@@ -88,6 +102,7 @@ struct server_view {
 	uint64_t disk_growth, undo_growth, ibtmp_growth; /* bytes since the last view */
 	bool no_temporary_tables;			 /* kept by limits_judge(), as the next */
 	uint64_t flood_until_ms;
+	bool trial_has_events; /* enabled ones */
 	size_t site_count, session_count;
 	struct watched_site site[WATCHED_MAX];
 	struct session session[SESSIONS_MAX];

@@ -1,14 +1,15 @@
 /*
- * `database load`, in four steps. The first three change nothing.
+ * `database load`. The first three steps change nothing.
  *
  *  1. The whole input is checked (dump_filter.h).
  *  2. A copy of the database and then the input are loaded into a scratch database (scratch.h).
- *     Only root can make one, so an owner's load skips this step.
- *  3. A new copy is made, and kept for a week (copy.h).
+ *  3. The site has gone on writing, so a second copy is made, and kept for a week (copy.h).
  *  4. The input runs in the site's database (load_file.h).
+ *  5. The second copy is tried too. Only then is the first one removed.
+ *  6. If step 4 has failed, what it has left is saved, and the second copy is loaded.
  *
- * A failure in step 4 is not undone automatically: that would also undo what the site has written
- * since step 3. The command that goes back is printed before, because the node may die.
+ * The node may die. So the command that goes back is printed before step 4, and the copy is pinned
+ * until the database is whole. Each later load names a pinned copy.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LOAD_H
 #define SUPERVISOR_SERVICES_DATABASE_LOAD_H

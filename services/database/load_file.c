@@ -120,7 +120,7 @@ static pid_t start_client(const struct pass *pass, int in, int out, int messages
 					database->name,
 					NULL};
 
-	if (pass->flags & LOAD_SUSPENDED)
+	if (pass->flags & (LOAD_SUSPENDED | LOAD_HAS_ROLE))
 		snprintf(role, sizeof(role), ", ROLE `" LOAD_ROLE "%s`", database->name);
 	/* Strict mode refuses wide tables that the old server had. A site's limit for one statement
 	 * is for its pages. Our dumped rows were in their table, whatever its CHECK says. */
@@ -252,6 +252,8 @@ int load_file_run(struct load_file *file, const struct database *database, unsig
 
 	file->filter.database = name;
 	file->connected = file->incomplete = false;
+	if (flags & LOAD_ONLY_DROPS)
+		return run_strictly(&pass, DUMP_DROPS) ? 0 : -1;
 	/* An event runs without the roles of its definer. */
 	if (flags & LOAD_SUSPENDED &&
 	    client_execute(database->socket,

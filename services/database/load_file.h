@@ -12,9 +12,11 @@
 #include "services/database/facts.h"
 
 enum {
-	LOAD_SUSPENDED = 1, /* the user lacks EVENT */
-	LOAD_QUIET = 2,	    /* selected rows are not printed */
-	LOAD_SEIZED = 4,    /* the password is that of seize_database() */
+	LOAD_SUSPENDED = 1,   /* the user lacks EVENT */
+	LOAD_QUIET = 2,	      /* selected rows are not printed */
+	LOAD_SEIZED = 4,      /* the password is that of seize_database() */
+	LOAD_HAS_ROLE = 8,    /* the user lacks EVENT, but has its LOAD_ROLE already */
+	LOAD_ONLY_DROPS = 16, /* of a copy: it only empties the database */
 };
 
 struct load_file {

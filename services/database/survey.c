@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/database/accounts.h"
 #include "services/database/name.h"
+#include "services/database/scratch.h"
 
 #define LINE_BYTES 2048
 #define END	   "SELECT ''//\n"
@@ -17,6 +19,7 @@
 	"COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "           \
 	"mysql.global_priv USING (Host, User) WHERE Host = '%' AND REPLACE(Db, '\\\\', '') = "  \
 	"User//\n"                                                                              \
+	"SELECT 'role', User FROM mysql.global_priv WHERE Host = ''//\n"                        \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
 	"LENGTH(comment) + 1024), 0 FROM mysql.proc GROUP BY db//\n"                            \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + 1024), SUM(status = 'ENABLED') FROM "    \
@@ -59,6 +62,34 @@ static struct watched_site *site_of_account(struct server_view *view, const char
 	return site;
 }
 
+/* A routine or event whose definer is the role of a load runs under that name. */
+static const char *without_role(const char *user)
+{
+	return strncmp(user, LOAD_ROLE, strlen(LOAD_ROLE)) == 0 ? user + strlen(LOAD_ROLE) : user;
+}
+
+/* False: the line is not about a scratch database. */
+static bool read_scratch(struct server_view *view, const char *line)
+{
+	char kind[16], name[256] = "";
+	uint64_t borrower = 0, bytes = 0;
+	unsigned events = 0;
+
+	sscanf(line, "%15s %255s %" SCNu64 " %u", kind, name, &bytes, &events);
+	const char *of = scratch_site(without_role(name), &borrower);
+	if (!of)
+		return false;
+	struct watched_site *site = borrower ? site_called(view, of) : NULL;
+	if (site && site->loan.state == LOAN_NONE) /* an earlier process has lent it */
+		site->loan = (struct loan){.state = LOAN_OPEN, .borrower = borrower};
+	if (strcmp(kind, "programs") != 0)
+		return true;
+	view->trial_has_events |= events > 0;
+	if (site)
+		site->loan.program_bytes += bytes;
+	return true;
+}
+
 static void read_account(struct server_view *view, const char *line, bool found[])
 {
 	char name[LINE_BYTES];
@@ -66,6 +97,8 @@ static void read_account(struct server_view *view, const char *line, bool found[
 	uint64_t bytes;
 	struct watched_site *site;
 
+	if (read_scratch(view, line))
+		return;
 	if (sscanf(line, "account %255s %u %u %u %u %u", name, &grow, &alter, &temporary, &event,
 		   &count) == 6 &&
 	    (site = site_of_account(view, name))) {
@@ -108,7 +141,8 @@ int survey_accounts(struct client *client, int stop, struct server_view *view)
 	int answered = find_names(client, stop, view);
 
 	for (size_t i = 0; i < view->site_count; i++)
-		view->site[i].program_bytes = view->site[i].events = 0;
+		view->site[i].loan.program_bytes = view->site[i].program_bytes =
+			view->site[i].events = 0;
 	fputs(ACCOUNTS, client->to);
 	while (answered > 0 &&
 	       (answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
@@ -123,8 +157,9 @@ int survey_accounts(struct client *client, int stop, struct server_view *view)
 
 static void read_session(struct server_view *view, char *line)
 {
-	enum { ID, USER, HOST, DATABASE, COMMAND, SECONDS, FIELDS };
+	enum { ID, USER, HOST, DATABASE, COMMAND, SECONDS, STATE, STATEMENT, FIELDS };
 	const char *field[FIELDS];
+	uint64_t borrower = 0;
 
 	for (size_t i = 0; i < FIELDS; i++)
 		field[i] = line ? strsep(&line, "\t") : "";
@@ -132,13 +167,18 @@ static void read_session(struct server_view *view, char *line)
 		.id = strtoull(field[ID], NULL, 10),
 		.statement_ms = strtoull(field[SECONDS], NULL, 10) * 1000,
 		.running = strcmp(field[COMMAND], "Sleep") != 0,
-		.event = strcmp(field[HOST], "%") == 0, /* the host of its definer */
+		/* The host of its definer. A role has none. */
+		.event = strcmp(field[HOST], "%") == 0 || !*field[HOST],
+		.borrows = strcmp(field[STATEMENT], SCRATCH_REQUEST) == 0,
 		.local = strcmp(field[HOST], "localhost") == 0,
 	};
 	/* A client that is logging in has the user name that it claims. */
 	const bool logs_in = !s.event && (strcmp(field[COMMAND], "Connect") == 0 ||
 					  strcmp(field[COMMAND], "Change user") == 0);
-	s.site = logs_in ? NULL : site_called(view, field[USER]);
+	const char *user = without_role(field[USER]), *tried = scratch_site(user, &borrower);
+	if (tried)
+		s.trial = borrower ? TRIAL_OF_OWNER : TRIAL_OF_ROOT;
+	s.site = logs_in ? NULL : site_called(view, tried ? tried : user);
 	if ((s.site || logs_in) && strcmp(field[COMMAND], "Killed") != 0 &&
 	    view->session_count < SESSIONS_MAX)
 		view->session[view->session_count++] = s;

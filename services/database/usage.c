@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/database/folder_sizes.h"
+#include "services/database/scratch.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 
@@ -17,7 +18,8 @@
 #define MEASURE_MS 50
 #define URGENT_MS  500 /* while the disk is low, or a site may wait for its privileges */
 
-static struct folder_size folders[WATCHED_MAX]; /* by the site's place in the view */
+/* Two for each site in the view: its database, and its loan. */
+static struct folder_size folders[2 * WATCHED_MAX];
 
 uint64_t usage_of_file(const char *directory, const char *name)
 {
@@ -29,7 +31,7 @@ uint64_t usage_of_file(const char *directory, const char *name)
 
 static void follow(struct folder_size *folder, const char *directory, const char *name)
 {
-	char path[PATH_MAX], encoded[5 * DATABASE_NAME_BYTES] = "";
+	char path[PATH_MAX], encoded[5 * sizeof(struct scratch_name)] = "";
 
 	/* As the server encodes a name for the filesystem. */
 	for (size_t used = 0; *name; name++)
@@ -68,21 +70,33 @@ static bool is_in_use(const struct server_view *view, const struct watched_site 
 	return used;
 }
 
+static void follow_loan(struct folder_size *folder, const char *directory,
+			const struct watched_site *site)
+{
+	if (site->loan.state != LOAN_NONE)
+		follow(folder, directory, scratch_lent_name(site->name, site->loan.borrower).text);
+}
+
 void usage_measure(const char *directory, struct server_view *view)
 {
 	bool urgent = view->disk != DISK_WELL;
 
 	for (size_t i = 0; i < view->site_count; i++) {
 		if (is_in_use(view, &view->site[i]))
-			follow(&folders[i], directory, view->site[i].name);
-		urgent |= folders[i].partial && !(view->site[i].granted & MAY_GROW);
+			follow(&folders[2 * i], directory, view->site[i].name);
+		follow_loan(&folders[2 * i + 1], directory, &view->site[i]);
+		urgent |= folders[2 * i].partial && !(view->site[i].granted & MAY_GROW);
 	}
-	folder_sizes_update(folders, view->site_count, urgent ? URGENT_MS : MEASURE_MS);
+	folder_sizes_update(folders, 2 * view->site_count, urgent ? URGENT_MS : MEASURE_MS);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
-		site->table_bytes = folders[i].innodb + folders[i].other_engines;
-		site->temporary_bytes = folders[i].temporary;
-		site->partial = folders[i].partial;
+		site->table_bytes = folders[2 * i].innodb + folders[2 * i].other_engines;
+		site->temporary_bytes = folders[2 * i].temporary;
+		site->partial = folders[2 * i].partial;
+		const struct folder_size *lent = &folders[2 * i + 1];
+		if (site->loan.state != LOAN_NONE)
+			site->loan.table_bytes =
+				lent->innodb + lent->other_engines + lent->temporary;
 	}
 	if (view->session_count > 0)
 		add_temporary_tables(directory, view);
@@ -96,13 +110,14 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 	FILE *file = open_memstream(&text, &size);
 
 	for (size_t i = 0; i < view->site_count; i++)
-		follow(&folders[i], directory, view->site[i].name);
-	folder_sizes_update(folders, view->site_count, UINT32_MAX);
+		follow(&folders[2 * i], directory, view->site[i].name);
+	folder_sizes_update(folders, 2 * view->site_count, UINT32_MAX);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		/* The conversion to InnoDB makes a table about 3 times larger. */
-		const uint64_t doubled = 2 * (folders[i].innodb + 3 * folders[i].other_engines +
-					      site->program_bytes);
+		const uint64_t doubled =
+			2 * (folders[2 * i].innodb + 3 * folders[2 * i].other_engines +
+			     site->program_bytes);
 		if (doubled <= site->limits.size_bytes)
 			continue;
 		site->allowance = doubled;

@@ -11,7 +11,9 @@
 
 #include "services/database/accounts.h"
 #include "services/database/feature.h"
+#include "services/database/loan.h"
 #include "services/database/reserve.h"
+#include "services/database/scratch.h"
 #include "services/database/survey.h"
 #include "services/database/usage.h"
 #include "src/base/clock.h"
@@ -42,7 +44,7 @@ static const struct {
 };
 
 struct watcher {
-	const char *directory;
+	const char *socket, *directory;
 	int signals;
 	struct client client;
 	const struct cluster *cluster;
@@ -86,6 +88,18 @@ static void disable_newest_events(FILE *to, struct watched_site *site)
 	site->events = site->limits.connections;
 }
 
+/* That thread also starts for an event that may not run. */
+static void disable_trial_events(FILE *to, struct server_view *view)
+{
+	fputs(TOLERANT "FOR e IN (SELECT db, name FROM mysql.event WHERE status = 'ENABLED' AND "
+		       "db RLIKE '^" SCRATCH_PREFIX
+		       "') DO EXECUTE IMMEDIATE CONCAT('ALTER DEFINER = `', "
+		       "e.db, '` EVENT `', e.db, '`.`', REPLACE(e.name, '`', '``'), '` DISABLE'); "
+		       "END FOR; END//\n",
+	      to);
+	view->trial_has_events = false;
+}
+
 static void enforce(struct watcher *w)
 {
 	struct server_view *view = &w->view;
@@ -112,7 +126,10 @@ static void enforce(struct watcher *w)
 		site->granted_connections = site->limits.connections;
 		if (site->events > site->limits.connections)
 			disable_newest_events(to, site);
+		loan_advance(w->socket, site);
 	}
+	if (view->trial_has_events)
+		disable_trial_events(to, view);
 }
 
 static void set_alarm(struct watcher *w, const char *text)
@@ -250,15 +267,15 @@ static bool is_stopped(int signals, int ms)
 static int pause_ms(const struct server_view *view)
 {
 	for (size_t i = 0; i < view->session_count; i++)
-		if (view->session[i].running)
+		if (view->session[i].running || view->session[i].trial)
 			return BUSY_MS;
 	return view->disk == DISK_WELL ? IDLE_MS : BUSY_MS;
 }
 
 /* One connection, to its end: 0 if told to stop. */
-static int watch_server(struct watcher *w, const char *socket)
+static int watch_server(struct watcher *w)
 {
-	if (client_open(&w->client, socket) < 0)
+	if (client_open(&w->client, w->socket) < 0)
 		return -1;
 	fputs("SET NAMES utf8mb4, lock_wait_timeout = 2;\nDELIMITER //\n", w->client.to);
 	w->program_bytes = 0; /* so the accounts are read again */
@@ -302,6 +319,7 @@ int watch(const char *socket, const char *directory)
 	const bool stood_by = worker_gate() >= 0;
 
 	worker_await_start();
+	w.socket = socket;
 	w.directory = directory;
 	w.signals = worker_stop_signals();
 	if (w.signals < 0)
@@ -312,7 +330,7 @@ int watch(const char *socket, const char *directory)
 	if (load_sites(&w) < 0)
 		return -1;
 	/* What fails here is tried again here: the address does not move for it. */
-	while (watch_server(&w, socket) < 0 && !is_stopped(w.signals, IDLE_MS))
+	while (watch_server(&w) < 0 && !is_stopped(w.signals, IDLE_MS))
 		set_alarm(&w, "database: the sites' limits are not enforced: the server does not "
 			      "answer, or see the log");
 	return 0;

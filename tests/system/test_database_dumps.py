@@ -51,6 +51,7 @@ def inside(server):
 
 @pytest.fixture(name="empty")
 def empty_databases(server):
+    shutil.rmtree(server.where / ".before-load", ignore_errors=True)
     for site in SITES:
         as_root(server, f"DROP DATABASE {NAMES[site]}; CREATE DATABASE {NAMES[site]}")
         folder = server.shares / site / ".database"
@@ -146,7 +147,7 @@ def test_an_empty_or_cut_dump_changes_nothing(empty):
     assert content(empty) == before
 
 
-def test_a_failed_load_says_how_far_it_got_and_how_to_go_back(empty):
+def test_a_failed_load_is_undone(empty):
     empty.ask(A, "CREATE TABLE t (a INT PRIMARY KEY); CREATE TABLE child (a INT REFERENCES t (a)); INSERT INTO t VALUES (1);"
                  "INSERT INTO child VALUES (1); CREATE VIEW v AS SELECT a FROM t; CREATE PROCEDURE p() SELECT 1")
     before = content(empty)
@@ -155,8 +156,7 @@ def test_a_failed_load_says_how_far_it_got_and_how_to_go_back(empty):
     code, _, said = load(empty, wrong)
     assert code == 1 and "at line 4" in said and "is as it was" in said and content(empty) == before
     code, _, said = load(empty, wrong, "--force")
-    assert code == 1 and "the statements before line 4 have run" in said and empty.ask(A, "SELECT a FROM t") == "1"
-    assert load(empty, "", *empty.way_back) == (0, "", "")
+    assert code == 1 and "is undone" in said
     assert content(empty) == before and empty.ask(A, "SELECT @@character_set_database") == "utf8mb4"
     assert not scratch(empty)
 
@@ -194,6 +194,11 @@ ODD = {
                 "SELECT a, row_start, row_end FROM t FOR SYSTEM_TIME ALL ORDER BY a"],
     "history by transaction": ["CREATE TABLE t (a INT, s BIGINT UNSIGNED AS ROW START, e BIGINT UNSIGNED AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) "
                                "WITH SYSTEM VERSIONING", "INSERT INTO t (a) VALUES (1)", "SELECT a FROM t"],
+    "floats": ["SET NAMES utf8mb4", "CREATE TABLE `t`` FROM ä` (`a``, ö` FLOAT UNIQUE, b FLOAT(20, 4), c TEXT) WITH SYSTEM VERSIONING",
+               "INSERT INTO `t`` FROM ä` VALUES (16777215, 0, 'x'), (16777214, 0, ''), (3.4028234e38, 0, ''), (-1.4e-45, 0, ''), (NULL, 0, '')",
+               "INSERT INTO `t`` FROM ä` SELECT RAND(1) * POW(10, seq % 70) / 1e35, RAND(2) * POW(10, seq % 9), seq FROM seq_1_to_2000",
+               "CREATE TABLE u (c FLOAT ZEROFILL INVISIBLE, n INT)", "INSERT INTO u (c) VALUES (52.520008)",
+               "SET NAMES utf8mb4 @@@ SELECT MD5(GROUP_CONCAT(`a``, ö` + 0e0, b + 0e0, t.c, u.c + 0e0 ORDER BY 1)) FROM `t`` FROM ä` t, u"],
     "unchecked row": ["CREATE TABLE t (a JSON)", "SET check_constraint_checks = 0", "INSERT INTO t VALUES ('{')", "SELECT a FROM t"],
     "sequence": ["CREATE SEQUENCE s NOCACHE", "CREATE TABLE a (n INT DEFAULT NEXTVAL(s))", "INSERT INTO a VALUES ()", "SELECT * FROM a, s"],
     "views": ["CREATE FUNCTION f() RETURNS INT RETURN 7", "CREATE VIEW w AS SELECT f() AS n", "CREATE VIEW v AS SELECT n FROM w", "SELECT n FROM v"],
@@ -272,23 +277,21 @@ def test_a_killed_load_loses_nothing_and_leaves_nothing(empty, tmp_path, step):
         finally:
             os.killpg(command.pid, 9)
     assert bool(scratch(empty)) == (step == "trial")
-    assert load(empty, "DO 1", *["--back"] * (step == "load"))[0] == 0
+    assert load(empty, "")[0] == 1 and bool(empty.way_back) == (step == "load")
+    for copy in (empty.where / ".before-load").iterdir():
+        os.utime(copy, (0, 0))
+    assert empty.run(BINARY, "database", "load", B, "--force", input="DO 1").returncode == 0  # removes old copies
+    assert load(empty, "DO 1", *empty.way_back)[0] == 0
+    assert load(empty, "")[0] == 1 and not empty.way_back
     assert empty.ask(A, "SELECT a FROM t") == "1" and not scratch(empty)
 
 
-def test_an_owners_load_can_be_undone(empty):
-    def owner(sql, *words):
-        return empty.run("env", "-C", empty.shares / A, "DB_HOST=localhost", f"HTTP_HOST={A}", f"DB_NAME={NAMES[A]}",
-                         f"DB_PASSWORD={password(A)}", BINARY, "worker", "site-database", *words, input=sql)
-
-    empty.run("sh", "-c", f"mkdir /run/mysqld && ln -s {SOCKET} /run/mysqld/mysqld.sock")  # what the client takes for localhost
-    empty.ask(A, "CREATE TABLE t SELECT 'today' AS a; CREATE PROCEDURE p() DO 1")
-    before = content(empty)
-    failed = owner("DROP TABLE t; NONSENSE", "load")
-    assert failed.returncode == 1 and empty.ask(A, "SHOW TABLES") == ""
-    back = owner("", *re.search("database (load --back .*)", failed.stderr)[1].split())
-    assert back.returncode == 0 and content(empty) == before, back.stderr
-    assert "today" in owner("", "dump").stdout
+def test_a_failed_load_is_not_undone_with_a_copy_that_does_not_load(empty):
+    """The undo would begin by dropping all tables."""
+    as_page(empty, "CREATE TABLE t (a ENUM('', 'b') UNIQUE)", "INSERT IGNORE INTO t VALUES (''), ('no member')", "CREATE TABLE z SELECT 7")
+    code, _, said = load(empty, "DO 1;\nNONSENSE", "--force")
+    assert code == 1 and "the statements before line 2 have run" in said and empty.way_back
+    assert empty.ask(A, "SELECT COUNT(*) FROM t, z") == "2"
 
 
 def test_a_dump_runs_no_command_of_the_client(empty, tmp_path):

@@ -236,6 +236,28 @@ def test_a_site_cannot_lift_its_time_limit(server):
     server.await_alarm("slow.example went over database-time (2s)")
 
 
+@pytest.mark.parametrize("site, statement", [("memory.example", "SET @a = REPEAT('x', 40 << 20)"), ("slow.example", "DO 1")])
+def test_a_trial_has_the_limits_of_its_site(server, site, statement):
+    said = server.run(BINARY, "database", "load", site, input=f"{statement}; DO SLEEP(600)").stderr
+    assert was_killed(said) and "has failed in a scratch database" in said
+
+
+def test_a_trial_shares_the_weight_of_its_site_also_under_the_name_of_its_role(server, tmp_path):
+    def priorities():
+        threads = server.as_root("SELECT TID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND DB LIKE '%busy_example'")
+        return [os.getpriority(os.PRIO_PROCESS, int(thread)) for thread in threads.split()]
+
+    (tmp_path / "sql").write_text("""CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO DO 1;
+        EXECUTE IMMEDIATE 'CREATE DEFINER = CURRENT_ROLE EVENT e ON SCHEDULE AT NOW() DO DO SLEEP(600)'; DO SLEEP(600)""")
+    command = server.spawn("load", BINARY, "database", "load", "busy.example", tmp_path / "sql")
+    with server.running("busy.example", "DO SLEEP(600)", 4):
+        wait_for("lower priorities", lambda: priorities() == [9] * 6)
+        wait_for("no event is due", lambda: server.as_root("SELECT status FROM mysql.event WHERE name = 'often'") == "DISABLED")
+    command.terminate()
+    assert command.wait(60) == 1
+    wait_for("nothing runs", lambda: "scratch" not in server.as_root("SHOW PROCESSLIST"))
+
+
 def test_events_run_within_the_limits_of_their_site(server):
     """They were accepted, and never ran."""
     site = "events.example"

@@ -11,6 +11,7 @@ import pytest
 
 import lease_cluster
 from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Supervised, shipped_service, wait_for
+from test_database_limits import CLUSTER
 from test_members import keygen
 from test_sandbox import NOTHING, without
 from unpacked import CACHE, Debs, needs_programs
@@ -223,3 +224,16 @@ def test_pages_are_served_throughout():
         spare.ctl("restart", "database-tend@db")
         wait_for("old dumps are removed", lambda: not expired.exists())
         assert dump.exists()
+
+
+def test_the_old_server_lends_a_scratch_database_and_dumps_exact_floats(tmp_path):
+    (tmp_path / "cluster.conf").write_text(f"{CLUSTER}[share shop]\naddress = nfs\nuser = 1001\ndatabase = yes\n")
+    with Cluster("data1") as cluster:
+        cluster.ask("CREATE OR REPLACE DATABASE shop; CREATE TABLE shop.f (n FLOAT)")
+        done = cluster.run("data1", "sh", "-c", f"""cd {tmp_path}; mkdir /run/mysqld; ln -s ../mariadb.sock /run/mysqld/mysqld.sock
+            mkdir /run/reserve; mount -t tmpfs -o size=64M none /run/reserve
+            SUPERVISOR_RUN=$PWD SUPERVISOR_CONFIG=$PWD SUPERVISOR_NODE=data1 {BINARY} worker database limits /run/mariadb.sock /run/reserve &
+            echo 'INSERT INTO f VALUES (16777215)' |
+                DB_HOST=localhost HTTP_HOST=shop DB_NAME=shop DB_PASSWORD=secret {BINARY} worker site-database load
+            kill $!; wait; {BINARY} database dump shop""")
+        assert "(16777215)" in done.stdout and "ERROR" not in done.stderr, done.stderr
