@@ -16,7 +16,7 @@
 #define INODES_MAX	 250000
 #define INODES_FEW	 256 /* left to umount(2) */
 #define POLL_MS		 100
-#define STALLED_POLLS	 50
+#define STALLED_POLLS	 200
 #define UMOUNT_MS	 30000
 
 void inode_cache_limit(void)

@@ -200,12 +200,12 @@ static void take_message(struct instance *instance, const struct notify_message 
 	if (said->status.at)
 		notify_text_plain(&said->status, instance->status, sizeof(instance->status));
 	take_error(instance, said);
+	if (said->extend_us.text.at)
+		take_extension(instance, &said->extend_us);
 	if (instance->purpose != RUN_START)
 		return;
 	if (said->alarm.at)
 		take_alarm(instance, said);
-	if (said->extend_us.text.at)
-		take_extension(instance, &said->extend_us);
 	if (said->watchdog_us.text.at)
 		take_watchdog(instance, &said->watchdog_us);
 	if (said->trigger)

@@ -427,7 +427,7 @@ unsigned life_step(struct life *life, const struct life_policy *policy, enum lif
 void life_extend(struct life *life, uint64_t now_ms, uint64_t more_ms)
 {
 	bool its_own = life->state == LIFE_STARTING || life->state == LIFE_RELOADING ||
-		       life->state == LIFE_STOPPING;
+		       life->state == LIFE_STOPPING || life->state == LIFE_UNDOING;
 
 	if (its_own && life->deadline_ms && now_ms + more_ms > life->deadline_ms)
 		life->deadline_ms = now_ms + more_ms;
