@@ -180,10 +180,14 @@ class Cluster(nodes.Cluster):
             (folder / name).write_text(text)
         self.demo("apply", str(folder), timeout=UP_S)
 
+    def start_reader(self, node):
+        wait_for("the reader", lambda: "sigtimedwait" in self.read(node, f"/proc/{self.service(node, 'reader')['pid']}/wchan"))
+        self.do(node, "kill", "reader", "USR1")
+
     def read_all(self):
         """Both data nodes at once, so that each has locks that the other one masters."""
         def read(node):
-            self.do(node, "kill", "reader", "USR1")
+            self.start_reader(node)
             return int(wait_for(f"{node} reads", lambda: time.sleep(10) or re.search(r"read (\d+) files\n$", self.do(node, "log", "reader")), LONG_S)[1])
 
         self.apply_with("")
@@ -195,7 +199,7 @@ class Cluster(nodes.Cluster):
             return self.inodes(node) >= min(self.size.files, self.inodes(node, "max_cached_inodes"))
 
         for node in of_role("data"):
-            self.do(node, "kill", "reader", "USR1")
+            self.start_reader(node)
         wait_for("full caches", lambda: all(map(is_full, of_role("data"))) or time.sleep(2), LONG_S)
         for node in of_role("data"):
             self.do(node, "restart", "reader", timeout=UP_S)
