@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -120,8 +121,12 @@ static bool contains(const char *text, size_t bytes, const char *word)
 
 static int adapt_small_file(const struct replacement *r, int fd, const char *name)
 {
-	static char text[FILE_BYTES + 1];
+	static char *text; /* a static array would count against limit-memlock of gossip */
 	static struct buffer changed;
+
+	text = text ? text : malloc(FILE_BYTES + 1);
+	if (!text)
+		return -1;
 	const ssize_t got = small_file_fill(fd, text, FILE_BYTES);
 	const size_t bytes = (size_t)got;
 
