@@ -29,6 +29,7 @@
 #   analyze    tests/analyze.py: static analysis by three tools; minutes
 #   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
 #              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
+#              the stage `cluster` with two processors in each data node;
 #              each fuzzer for 10 million executions or half an hour
 #
 # A stage that fails does not stop the others. The output ends with a line for each stage, the skipped
@@ -368,6 +369,7 @@ stage_soak() {
 	for stage in ${GROUP[system]} ${GROUP[vm]}; do
 		SOAK=1 "stage_$stage"
 	done
+	DEMO_DATA_PROCESSORS=2 stage_cluster
 	soak_disks
 	FUZZ_SECONDS=${FUZZ_SECONDS:-1800} FUZZ_RUNS=${FUZZ_RUNS:-10000000} stage_fuzz
 }

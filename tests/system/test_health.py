@@ -488,6 +488,17 @@ def test_a_start_may_be_extended():
         s.wait_state("s", "ready")
 
 
+@pytest.mark.timed("it sleeps through the timers of the service")
+def test_a_stop_command_may_extend_its_deadline():
+    """The unmount of a full filesystem was killed, although it had asked for more time."""
+    script = ("import os, socket, time; socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)"
+              ".sendto(b'EXTEND_TIMEOUT_USEC=60000000', os.getenv('NOTIFY_SOCKET')); time.sleep(6)")
+    with supervised({"s": f'kind = oneshot\nstart = /bin/true\nstop = /usr/bin/python3 -c "{script}"\nstop-timeout = 4s\n'}, "log s", "process") as s:
+        s.wait_state("s", "ready")
+        s.ctl("stop", "s")
+        assert "s: stopped\n" in wait_for("its end", lambda: "s: stopped" in s.messages() and s.messages())
+
+
 @pytest.mark.timed("a timeout of less than a second")
 def test_a_start_that_says_nothing_is_told_so():
     with with_notifier("start-timeout = 500ms\nrestart = never\n", say="STATUS=thinking once") as s:

@@ -180,15 +180,19 @@ class Cluster(nodes.Cluster):
             (folder / name).write_text(text)
         self.demo("apply", str(folder), timeout=UP_S)
 
+    def of_reader(self, node, name):
+        return self.read(node, f"/proc/{self.service(node, 'reader')['pid']}/{name}")
+
     def start_reader(self, node):
-        wait_for("the reader", lambda: "sigtimedwait" in self.read(node, f"/proc/{self.service(node, 'reader')['pid']}/wchan"))
+        wait_for("the reader", lambda: "sigtimedwait" in self.of_reader(node, "wchan"))
         self.do(node, "kill", "reader", "USR1")
 
     def read_all(self):
         """Both data nodes at once, so that each has locks that the other one masters."""
         def read(node):
             self.start_reader(node)
-            return int(wait_for(f"{node} reads", lambda: time.sleep(10) or re.search(r"read (\d+) files\n$", self.do(node, "log", "reader")), LONG_S)[1])
+            found = wait_for(f"{node} reads", lambda: time.sleep(10) or re.search(r"read (\d+) files\n$", self.do(node, "log", "reader")), LONG_S)
+            return int(found[1])
 
         self.apply_with("")
         assert at_once(*(lambda node=node: read(node) for node in of_role("data"))) == [self.size.files] * 2
@@ -196,7 +200,8 @@ class Cluster(nodes.Cluster):
     def fill_caches(self):
         """After read_all(): both read again, until they hold as many locks as they ever do."""
         def is_full(node):
-            return self.inodes(node) >= min(self.size.files, self.inodes(node, "max_cached_inodes"))
+            reads = re.search(r"syscr: (\d+)", self.of_reader(node, "io"))  # not the inodes: a lack of memory also evicts some
+            return int(reads[1]) >= min(self.size.files, self.inodes(node, "max_cached_inodes"))
 
         for node in of_role("data"):
             self.start_reader(node)
