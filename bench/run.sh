@@ -24,7 +24,7 @@
 #   sites   10, 100 and 1,000 sites; then pages, the page cache and small files beside nginx with php-fpm on
 #           one machine (half an hour; only when asked for)
 #   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
-#           300,000 files (two hours; only when asked for)
+#           300,000 files (hours; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
 #           second PHP machine adds (6 minutes, with `--app wordpress` 25; only when asked for; `--count N` rounds)
 #   all     size and build (the default)
