@@ -91,13 +91,13 @@ static void print_safely(const char *text, size_t bytes)
 }
 
 /* What follows `number` in the tool's table; "" if it has no such row. It reads all inodes. */
-static const char *ask_filesystem(const char *verb, uint64_t number)
+static const char *ask_filesystem(const char *before, uint64_t number, const char *after)
 {
 	static char text[PATH_MAX];
 	char command[64], *rest;
 	char *const argv[] = {DEBUGFS, "-R", command, DRBD_DEVICE, NULL};
 
-	snprintf(command, sizeof(command), "%s %" PRIu64, verb, number);
+	snprintf(command, sizeof(command), "%s%" PRIu64 "%s", before, number, after);
 	subprocess_capture_quietly(argv, text, sizeof(text));
 	for (char *next = text, *line; (line = strsep(&next, "\n"));)
 		if (strtoull(line, &rest, 10) == number && rest != line)
@@ -107,8 +107,8 @@ static const char *ask_filesystem(const char *verb, uint64_t number)
 
 static void show_owner(uint64_t block)
 {
-	const uint64_t inode = strtoull(ask_filesystem("icheck", block), NULL, 10);
-	const char *path = inode ? ask_filesystem("findpath", inode) : "";
+	const uint64_t inode = strtoull(ask_filesystem("icheck ", block, ""), NULL, 10);
+	const char *path = inode ? ask_filesystem("findpath <", inode, ">") : "";
 
 	fputs(*path ? "file: " : "file: none found", stdout);
 	print_safely(path, strlen(path));

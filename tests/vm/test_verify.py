@@ -52,8 +52,9 @@ def test_damage_on_either_disk_is_found_and_repaired():
             assert differences(cluster) == {zeroed // BLOCK: {"data1": "zeros", "data2": "data"},
                                             changed // BLOCK: {"data1": "data", "data2": "data"}}
             wait_for("the alarms", lambda: all(has_alarm(cluster, node) for node in of_role("data")))
-            shown = cluster.do("data1", "verify", "show", str(changed // BLOCK))
-            assert "file: /a.example/ledger.bin" in shown and "bit rot" in shown.partition("-data2-")[2], shown[:200]
+            shown = wait_for("the file's inode has left the journal", lambda: "file: /a.example/ledger.bin" in (
+                text := cluster.do("data1", "verify", "show", str(changed // BLOCK))) and text)
+            assert "bit rot" in shown.partition("-data2-")[2], shown[:200]
 
             for words, reason in ((["data2", "--yes"], "is zeros on data1"), (["data1", "--yes"], "run it on data1"),
                                   (["data2", "7", "--yes"], "no such difference"), (["data2", str(changed // BLOCK)], "not repaired")):
