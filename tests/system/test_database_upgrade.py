@@ -62,6 +62,7 @@ class Cluster(lease_cluster.LeaseCluster):
             pathlib.Path(debs.find(f"/usr/share/mysql/mysql_{name}.sql")[0]).read_text()
             for name in ("system_tables", "performance_tables", "system_tables_data"))
         subprocess.run([f"/usr/lib/mariadb/{OLD}/mariadbd", "--no-defaults", "--bootstrap", "--user=root", f"--datadir={self.place}/files",
+                        f"--tmpdir={self.place}",  # a server that starts deletes all temporary tables there, also those of other tests
                         f"--lc-messages-dir=/usr/lib/mariadb/{OLD}", "--innodb-log-file-size=32M"], input=statements, text=True, check=True)
         self.version.write_text(f"{OLD} 5\n")
         subprocess.run(["chown", "-R", "804:804", self.place], check=True)
