@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,9 @@
 #include "src/kernel/disks.h"
 #include "src/worker/worker.h"
 
-#define LEAVE_S 120
+#define LEAVE_S	   120
+#define RELEASE_MS 10000
+#define RETRY_MS   20
 
 int drbd_run(const char *what, char *const argv[])
 {
@@ -181,6 +184,23 @@ int drbd_attach(const char *disk, bool pair)
 	return drbd_run("attach the disk", attach_argv);
 }
 
+/* DRBD reports Diskless before it has closed the disk. False: still in use (logged). */
+static bool wait_released(const char *disk)
+{
+	for (int waited_ms = 0;; waited_ms += RETRY_MS) {
+		const int fd = open(disk, O_RDONLY | O_EXCL | O_CLOEXEC);
+		if (fd >= 0) {
+			close(fd);
+			return true;
+		}
+		if (errno != EBUSY || waited_ms >= RELEASE_MS) {
+			log_warn("disk %s: open for exclusive use", disk);
+			return false;
+		}
+		poll(NULL, 0, RETRY_MS);
+	}
+}
+
 int drbd_note(const struct worker_context *context, uint32_t term, bool behind)
 {
 	static char *const outdate[] = {DRBD_SETUP, "outdate", DRBD_MINOR, NULL};
@@ -195,7 +215,7 @@ int drbd_note(const struct worker_context *context, uint32_t term, bool behind)
 		return 0;
 	snprintf(number, sizeof(number), "%016x", term);
 	if (disks_path(context->self->disk, disk, sizeof(disk)) < 0 ||
-	    drbd_run("detach the disk", detach) < 0)
+	    drbd_run("detach the disk", detach) < 0 || !wait_released(disk))
 		return -1;
 	const int written = drbd_run("note the operator's word on the disk", write_term);
 	if (drbd_attach(disk, context->peer != NULL) < 0)
@@ -242,7 +262,8 @@ int drbd_take_back(const struct worker_context *context, bool connected)
 	char disk[PATH_MAX];
 
 	drbd_keep_disk();
-	if (disks_path(context->self->disk, disk, sizeof(disk)) < 0 || drbd_attach(disk, true) < 0)
+	if (disks_path(context->self->disk, disk, sizeof(disk)) < 0 || !wait_released(disk) ||
+	    drbd_attach(disk, true) < 0)
 		return -1;
 	/* Connected, it is being synchronised already. */
 	return connected ? 0 : drbd_run("note on the disk that it is behind", outdate);
@@ -305,7 +326,8 @@ int drbd_repair(const struct worker_context *context, const struct drbd_state *s
 		log_warnx("not repaired: found the disk %s, expected Outdated", state->disk);
 	} else if (disks_path(context->self->disk, disk, sizeof(disk)) == 0 &&
 		   drbd_run("detach the disk", detach) == 0) {
-		mark_blocks(disk, list);
+		if (wait_released(disk))
+			mark_blocks(disk, list);
 		result = drbd_attach(disk, true);
 	}
 	fclose(list);

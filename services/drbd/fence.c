@@ -35,6 +35,7 @@
 #define CLIENTS_MAX 16
 #define BACKLOG	    16
 #define EVENT_MS    2000 /* the kernel tells of a change at once */
+#define RETRY_MS    100
 
 struct client {
 	int fd;		 /* -1: a free place */
@@ -443,11 +444,11 @@ static void note(struct fencer *f, bool behind)
 /* After a link that the peer has closed, DRBD reports StandAlone before it frees the address. */
 static int connect_link(struct fencer *f, bool discard)
 {
-	if (drbd_connect(&f->context, discard) == 0)
-		return 0;
-	while (strcmp(f->watch.state.connection, "StandAlone") == 0 &&
-	       drbd_watch_next(&f->watch, EVENT_MS) > 0)
-		;
+	for (int pause_ms = RETRY_MS; pause_ms < EVENT_MS / 2; pause_ms *= 2) {
+		if (drbd_connect(&f->context, discard) == 0)
+			return 0;
+		poll(NULL, 0, pause_ms);
+	}
 	return drbd_connect(&f->context, discard);
 }
 

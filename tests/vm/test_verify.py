@@ -71,5 +71,6 @@ def test_damage_on_either_disk_is_found_and_repaired():
             wait_whole(cluster)
             wait_for("the alarms end", lambda: not differences(cluster) and not any(has_alarm(cluster, node) for node in of_role("data")))
             assert (one[zeroed:zeroed + BLOCK], one[changed:changed + BLOCK]) == (first, second)
+        assert "fence has ended" not in cluster.do("data1", "events")
         assert "bit rot" in cluster.do("data2", "verify", "show", str(changed // BLOCK))
         assert [cluster.service(node, "disk-verify")["denied"] for node in of_role("data")] == [0, 0]
