@@ -273,15 +273,27 @@ static void fill_sites(long files)
 	printf("sites %ld\n", used_percent());
 }
 
+static void own_as_folder(const char *path)
+{
+	char folder[256];
+	struct stat owner;
+
+	snprintf(folder, sizeof(folder), "%s", path);
+	need(stat(dirname(folder), &owner) == 0 && chown(path, owner.st_uid, owner.st_gid) == 0,
+	     path);
+}
+
 static void copy_file(FILE *from, char *path, size_t bytes)
 {
 	static char content[1 << 20];
-	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644);
-	struct stat owner;
+	char *slash = strrchr(path, '/');
 
-	need(fd >= 0 && stat(dirname(path), &owner) == 0 &&
-		     fchown(fd, owner.st_uid, owner.st_gid) == 0,
-	     path);
+	*slash = '\0';
+	if (mkdir(path, 0700) == 0)
+		own_as_folder(path);
+	*slash = '/';
+	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644);
+	own_as_folder(path);
 	for (size_t part; (part = bytes < sizeof(content) ? bytes : sizeof(content)); bytes -= part)
 		need(fread(content, part, 1, from) == 1 &&
 			     write(fd, content, part) == (ssize_t)part,

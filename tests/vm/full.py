@@ -5,6 +5,7 @@ Delete CACHE/full-cluster to have them made again.
 
 import contextlib
 import dataclasses
+import gzip
 import http.client
 import json
 import os
@@ -31,6 +32,7 @@ KEPT = pathlib.Path(os.environ.get("CACHE", f"{TOP}/.cache")) / "full-cluster"
 BLOG = "wordpress.example"
 DISK_MIB = 4200
 LONG_S = 4 * 3600
+NIGHT_S = 3 * 3600  # when the dumps start
 # The lease is that of `cluster create`.
 ENVIRONMENT = {**nodes.longer_timers(lease_s=6, hold_s=60), "DEMO_DATA_MEMORY": "1024", "DEMO_RESTIC": "yes"}
 READER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble read /data/*.example/old-*\nnice = 5\ncapabilities = dac_read_search\n"
@@ -92,7 +94,13 @@ class Cluster(nodes.Cluster):
         kept = self.kept()
         self.reset()
         copy_state(kept, self.state.path)
+        self.offline("copy", self.last_nights_dumps)
         self.boot()
+
+    def last_nights_dumps(self, *_):
+        """Empty ones, so that it is day. An emulated node needs an hour for the dumps of 5,000 tables."""
+        night = time.strftime("%F", time.gmtime(time.time() - NIGHT_S))
+        return ((f"/data/{site}/.database/{night}.sql.gz", gzip.compress(b"")) for site in [BLOG, *self.size.site_names()])
 
     # --- making it
 
@@ -151,7 +159,7 @@ class Cluster(nodes.Cluster):
                              for site in sites for number in range(1, self.size.tables + 1))
         done = tools.run("mariadbd", "--no-defaults", "--bootstrap", f"--datadir={folder}/files", f"--lc-messages-dir={tools.root}/usr/share/mysql",
                          "--innodb-data-file-path=ibdata1:4M:autoextend", "--innodb-log-file-size=32M", "--aria-log-file-size=8M",
-                         "--debug-no-sync", "--innodb-flush-log-at-trx-commit=0", answer=statements)
+                         f"--tmpdir={folder}", "--debug-no-sync", "--innodb-flush-log-at-trx-commit=0", answer=statements)
         assert done.returncode == 0, done.stderr[-2000:]
         yield from ((f"/data/.database/{path.relative_to(folder)}", path.read_bytes()) for path in folder.glob("files/**/*") if path.is_file())
         yield from ((f"/data/{site}/tables.php", pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()) for site in sites)
