@@ -103,7 +103,7 @@ fastcgi.server = ( ".php" => (( "host" => "127.0.0.1", "port" => 9000 )) )
 
 def database_settings(temporary: str, share: str) -> str:
     """Those of the data nodes."""
-    with open(os.path.join(TOP, "services/database/mariadb.cnf.in"), encoding="utf-8") as file:
+    with open(os.path.join(TOP, "services/sites/database/mariadb.cnf.in"), encoding="utf-8") as file:
         return file.read().replace("/data/.database/temporary", temporary).replace("/usr/share/mysql", share)
 
 

@@ -29,7 +29,7 @@ DEADLINE_S = 60
 PROGRAM = "/opt/sandbox"  # of a filesystem that only they see
 FORK, EXEC = 1, 2
 
-# What of services/php-cgi/php-cgi@.service is no cage; and what cluster.conf would say of the share.
+# What of services/php/php-cgi/php-cgi@.service is no cage; and what cluster.conf would say of the share.
 NO_CAGE = ("description", "kind", "instances", "prefork", "start", "listen", "listen-from", "defer-accept",
            "requires", "wants", "ready", "environment",
            "restart", "restart-delay", "restart-delay-max", "healthy-after", "stop-timeout", "memory-max", "pids-max", "oom-score")
@@ -121,7 +121,7 @@ class Births:
 def allowed_calls():
     """php-cgi's filter as a list of system calls, for systemd: it has no kinds of a call, so these are left whole."""
     groups = {}
-    for line in (TOP / "services/seccomp/groups.in").read_text(encoding="utf-8").splitlines():
+    for line in (TOP / "services/node/seccomp/groups.in").read_text(encoding="utf-8").splitlines():
         found = re.match(r"(@\S+)\s*=\s*([^#]*)", line)
         if found:
             groups.setdefault(found[1], []).extend(found[2].split())
@@ -206,7 +206,7 @@ class Ours(System):
     command = ["/opt/supervisor", "--profile=bench"]
 
     def configure(self):
-        cage = "".join(line + "\n" for line in (TOP / "services/php-cgi/php-cgi@.service").read_text("utf-8").splitlines()
+        cage = "".join(line + "\n" for line in (TOP / "services/php/php-cgi/php-cgi@.service").read_text("utf-8").splitlines()
                        if line and line[0] != "#" and line.split()[0] not in NO_CAGE)
         for variable, value in SHARE.items():
             cage = cage.replace(variable, value)

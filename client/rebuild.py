@@ -1,4 +1,4 @@
-"""supervisor cluster create --restore: gives a new cluster the settings, keys and sites of a backup (services/backup/snapshot.h)."""
+"""supervisor cluster create --restore: gives a new cluster the settings, keys and sites of a backup (services/operation/backup/snapshot.h)."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Runs commands on nodes by OpenSSH, with one connection for each node. services/operator is the other end."""
+"""Runs commands on nodes by OpenSSH, with one connection for each node. services/operation/operator is the other end."""
 
 import concurrent.futures
 import contextlib

@@ -35,7 +35,8 @@ put_documents() {
 	local documents=usr/share/doc/$NAME
 	packed usr/share/man/man8/supervisor.8.gz <"$TOP/docs/supervisor.8"
 	put 644 "$TOP/README.md" "$documents/README.md"
-	install -D -m 644 -t "$ROOT/$documents/services/monitor" "$TOP"/services/monitor/{alerts.yml,grafana.json}
+	install -D -m 644 -t "$ROOT/$documents/services/operation/monitor" "$TOP"/services/operation/monitor/{alerts.yml,grafana.json}
+	ln -s operation/monitor "$ROOT/$documents/services/monitor" # a Prometheus may name this path
 	find "$TOP/docs" \( -name '*.md' -o -name '*.svg' \) -exec install -D -m 644 -t "$ROOT/$documents/docs" {} +
 	{
 		printf 'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\n\nFiles: *\nCopyright: the authors of supervisor\nLicense: %s\n' "$LICENSE"

@@ -14,10 +14,10 @@ VARIANT ?= static
 BUILD ?= build
 OUT := $(BUILD)/$(VARIANT)
 
-SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*.c))
+SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*/*.c))
 GENERATED := $(BUILD)/embedded.c $(BUILD)/version.c
-EMBEDDED := $(sort $(wildcard services/*/*.service) $(wildcard profiles/*.profile) \
-	$(wildcard services/*/*.in) $(wildcard image/php/*[0-9]))
+EMBEDDED := $(sort $(wildcard services/*/*/*.service) $(wildcard profiles/*.profile) \
+	$(wildcard services/*/*/*.in) $(wildcard image/php/*[0-9]))
 
 OBJECTS := $(SOURCES:%.c=$(OUT)/%.o) $(GENERATED:$(BUILD)/%.c=$(OUT)/generated/%.o)
 LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
@@ -82,7 +82,7 @@ FUZZ := $(patsubst tests/fuzz/%.c,$(OUT)/%,$(sort $(wildcard tests/fuzz/fuzz_*.c
 # The simulator: what it simulates are these objects of the program.
 SIM_OBJECTS := $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard tests/sim/*.c)))
 SIM_PROTOCOL := $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/cluster/*.c)) src/gossip/wire.c \
-	src/gossip/way.c services/dlm/control.c services/dlm/view.c services/dlm/wire.c)
+	src/gossip/way.c services/storage/dlm/control.c services/storage/dlm/view.c services/storage/dlm/wire.c)
 
 .PHONY: all supervisor unit fuzz sim FORCE
 .DELETE_ON_ERROR:

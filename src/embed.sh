@@ -1,7 +1,7 @@
 #!/bin/sh
 # embed.sh FILE…: prints a C file that defines embedded_files (src/base/embedded.h), holding
 # each FILE, sorted by name. Comment lines become empty lines, which keeps the numbers of the others; all
-# else is kept byte for byte.
+# else is kept byte for byte. The name of services/GROUP/FEATURE/FILE omits the group: users override files by it.
 
 set -eu
 LC_ALL=C
@@ -13,7 +13,8 @@ echo
 echo '#define SHOWN "(built-in)/"'
 n=0
 table=
-for file in $(printf '%s\n' "$@" | sort); do
+for pair in $(printf '%s\n' "$@" | sed 's|.*|&,&|; s|^services/[^/]*/|services/|' | sort); do
+	name=${pair%%,*} file=${pair#*,}
 	case $file in
 	*[!A-Za-z0-9@._/-]*)
 		echo "embed.sh: bad name of a file to compile in: $file" >&2
@@ -28,7 +29,7 @@ for file in $(printf '%s\n' "$@" | sort); do
 	echo "static const unsigned char file_${n}[] = {"
 	sed 's/^#.*$//' -- "$file" | od -An -v -tu1 | sed 's/  *\([0-9][0-9]*\)/\1,/g'
 	echo '0};'
-	table="$table	{SHOWN \"$file\", &(SHOWN \"$file\")[sizeof(SHOWN) - 1], (const char *)file_$n, sizeof(file_$n) - 1},
+	table="$table	{SHOWN \"$name\", &(SHOWN \"$name\")[sizeof(SHOWN) - 1], (const char *)file_$n, sizeof(file_$n) - 1},
 "
 	n=$((n + 1))
 done

@@ -53,9 +53,26 @@ def includes_go_down():
     yield from (f"src/main.c: includes {name}" for name in includes("src/main.c") if name.parent not in order)
 
 
+def groups():
+    """Lowest first, with their features, as services/README.md lists them."""
+    parts = re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", read("services/README.md"))
+    return {name: re.findall(r"(?m)^\| \[?`([\w-]+)`", text) for name, text in parts}
+
+
+def groups_include_one_way():
+    order = list(groups())
+    listed = {pathlib.Path("services", group, feature) for group, features in groups().items() for feature in features}
+    for folder in sorted(listed ^ {path.parent for path in sources("services/*/*/*")}):
+        yield f"services/README.md: {'lists the missing' if folder in listed else 'lacks the'} folder {folder}"
+    for path in sources("services/*/*/*.[ch]"):
+        later = order[order.index(path.parts[1]) + 1:] if path.parts[1] in order else []
+        yield from (f"{path}: includes {name}, which is in a later group of services/README.md" for name in includes(path)
+                    if name.parts[0] == "services" and name.parts[1] in later)
+
+
 def features_form_no_cycle():
     graph = graphlib.TopologicalSorter()
-    for path in sources("services/*/*.[ch]"):
+    for path in sources("services/*/*/*.[ch]"):
         graph.add(str(path.parent), *(str(name.parent) for name in includes(path) if name.parent != path.parent))
     try:
         graph.prepare()
@@ -65,7 +82,7 @@ def features_form_no_cycle():
 
 def features_are_listed():
     listed = re.findall(r"&(\w+)_feature,", read("supervisor.c"))
-    for folder in {path.parent for path in sources("services/*/*.c")}:
+    for folder in {path.parent for path in sources("services/*/*/*.c")}:
         if folder.name.replace("-", "_") not in listed:
             yield f"{folder}: supervisor.c does not list its feature"
 
@@ -77,7 +94,7 @@ def symbols(paths, *options):
 def init_links_alone(build):
     lower = [pathlib.Path("src", name) for name in layers()[:layers().index("init") + 1]]
     objects = {True: [], False: []}
-    for path in [*sources("supervisor.c"), *sources("src/*/*.c"), *sources("services/*/*.c")]:
+    for path in [*sources("supervisor.c"), *sources("src/*/*.c"), *sources("services/*/*/*.c")]:
         objects[path.parent in lower].append(build / "static" / path.with_suffix(".o"))
     for name in sorted(symbols(objects[True], "--undefined-only") & symbols(objects[False], "--defined-only")):
         yield f"src/init or a lower layer needs {name}, which is defined above it"
@@ -122,7 +139,7 @@ def keys_are_in_manual(build, write):
 
 def variables_are_in_manual():
     page = read("docs/VARIABLES.md")
-    names = [name for path in [*sources("src/*/*.c"), *sources("services/*/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
+    names = [name for path in [*sources("src/*/*.c"), *sources("services/*/*/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
     if "node" not in names:
         yield "found no table of variables"
     yield from (f"docs/VARIABLES.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)
@@ -138,7 +155,7 @@ def verbs_are_in_manual(build):
 def main():
     build = pathlib.Path(sys.argv[1])
     findings = [*keys_are_in_manual(build, sys.argv[2:] == ["--write"]), *variables_are_in_manual(), *verbs_are_in_manual(build),
-                *includes_go_down(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build)]
+                *includes_go_down(), *groups_include_one_way(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build)]
     for finding in findings:
         print(finding)
     return bool(findings)

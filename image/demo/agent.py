@@ -1,4 +1,4 @@
-"""The host's side of services/agent/agent.h: requests to a VM over one of its virtio-serial ports."""
+"""The host's side of services/operation/agent/agent.h: requests to a VM over one of its virtio-serial ports."""
 
 import contextlib
 import fcntl

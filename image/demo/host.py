@@ -117,7 +117,7 @@ class Host:
         self.write("profiles/host.profile", f"role = host\nshutdown-timeout = 90s\nservices = log gossip {spare.service}\n")
         self.write(f"vm/{spare.name}", spare.file(accel))
         for name in ("node/log", "node/gossip", f"vm/spare-{spare.role}@") if os.geteuid() else ():
-            with open(os.path.join(top, "services", name + ".service"), encoding="utf-8") as file:
+            with open(os.path.join(top, "services/node", name + ".service"), encoding="utf-8") as file:
                 self.write(f"services/{os.path.basename(name)}.service", NEEDS_ROOT.sub("", file.read()))
 
     def start(self):

@@ -7,7 +7,7 @@
 
 struct embedded_file {
 	const char *shown; /* in messages: "(built-in)/" and its name */
-	const char *name;  /* path in the source tree, e.g. "services/lighttpd/lighttpd.service" */
+	const char *name;  /* path without the group, e.g. "services/lighttpd/lighttpd.service" */
 	const char *text;  /* NUL-terminated */
 	size_t size;	   /* bytes, without the NUL */
 };

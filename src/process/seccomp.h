@@ -2,7 +2,7 @@
  * System call filters, from the words of `seccomp =` to a BPF program.
  *
  *   NAME           allow this system call (names as libseccomp knows them)
- *   @GROUP         allow a group (services/seccomp/groups.in)
+ *   @GROUP         allow a group (services/node/seccomp/groups.in)
  *   NAME:ERRNO     do not kill for it, but let it fail with this error ("execve:EPERM"); also
  *                  @GROUP:ERRNO
  *   NAME:log       allow it, and let the kernel log each use; also @GROUP:log

@@ -3,7 +3,7 @@
  * these are:
  *
  *   - sites that never rest;
- *   - sites that a php node reports as awake, now or in the last minutes (services/wake);
+ *   - sites that a php node reports as awake, now or in the last minutes (services/php/wake);
  *   - each site for a minute of each day, in case a report was lost;
  *   - a few that the job has not seen yet, the newest first.
  *

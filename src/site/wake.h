@@ -1,4 +1,4 @@
-/* How a program on a php node reaches a service of a site that may rest (services/wake). */
+/* How a program on a php node reaches a service of a site that may rest (services/php/wake). */
 #ifndef SUPERVISOR_SITE_WAKE_H
 #define SUPERVISOR_SITE_WAKE_H
 

@@ -1,4 +1,4 @@
-/* Adds to the history that `supervisor events` shows. services/monitor takes it from there. */
+/* Adds to the history that `supervisor events` shows. `monitor` takes it from there. */
 #ifndef SUPERVISOR_WORKER_EVENTS_H
 #define SUPERVISOR_WORKER_EVENTS_H
 

@@ -1,6 +1,6 @@
 /*
  * A worker publishes its figures in the file $METRICS_FILE, as samples in Prometheus' text format.
- * services/monitor serves them, and sends lines that begin with "# " in the node's report.
+ * `monitor` serves them, and sends lines that begin with "# " in the node's report.
  *
  * The file of the service NAME@INSTANCE is /run/metrics-NAME/INSTANCE, and that of NAME is
  * /run/metrics-NAME/node. Without the variable nothing is written, so that users' copies of older
@@ -14,7 +14,7 @@
 
 /* Begins the next version of the file. */
 FILE *metrics_begin(void);
-/* `name` comes without "supervisor_", and must be in services/monitor/catalog.c. */
+/* `name` comes without "supervisor_", and must be in `monitor`/catalog.c. */
 void metrics_put(const char *name, uint64_t value);
 void metrics_put_site(const char *name, const char *site, uint64_t value);
 /* Writes the file, if it has changed. A failure is logged. */

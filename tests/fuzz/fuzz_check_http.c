@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "services/check/http.h"
+#include "services/node/check/http.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

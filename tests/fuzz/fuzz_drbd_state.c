@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/drbd/state.h"
+#include "services/storage/drbd/state.h"
 #include "src/kernel/modules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

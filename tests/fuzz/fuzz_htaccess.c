@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "services/import/htaccess.h"
+#include "services/sites/import/htaccess.h"
 #include "src/syntax/text.h"
 #include "tests/fuzz/quiet.h"
 

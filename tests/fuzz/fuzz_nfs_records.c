@@ -6,8 +6,8 @@
  */
 #include <stdlib.h>
 
-#include "services/nfsd/grace.h"
-#include "services/nfsd/records.c"
+#include "services/nfs/nfsd/grace.h"
+#include "services/nfs/nfsd/records.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

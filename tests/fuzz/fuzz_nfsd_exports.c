@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "services/nfsd/exports.h"
+#include "services/nfs/nfsd/exports.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/nfsd/gone.h"
+#include "services/nfs/nfsd/gone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/import/import.h"
+#include "services/sites/import/import.h"
 #include "src/syntax/lines.h"
 #include "tests/fuzz/quiet.h"
 

@@ -2,7 +2,7 @@
  * inside, and can be sent on. */
 #include <assert.h>
 
-#include "services/address/visitor.h"
+#include "services/node/address/visitor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

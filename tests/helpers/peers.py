@@ -54,7 +54,7 @@ def rest_server(folder, address, *options):
 
 def prometheus(folder, address, targets):
     (folder / "prometheus.yml").write_text(f"global: {{scrape_interval: 5s, evaluation_interval: 5s}}\n"
-                                           f"rule_files: [{TOP}/services/monitor/alerts.yml]\n"
+                                           f"rule_files: [{TOP}/services/operation/monitor/alerts.yml]\n"
                                            f"scrape_configs: [{{job_name: hosting, static_configs: [{{targets: {list(targets)}}}]}}]\n")
     return program("/usr/bin/prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/series",
                    f"--web.listen-address={address}", "--log.level=warn")

@@ -1,6 +1,6 @@
 /*
  * The pair of data nodes under one virtual clock. The program's own code: fencing
- * (src/cluster/fence*.c), the lock manager's control (services/dlm/control.c, view.c, and the form
+ * (src/cluster/fence*.c), the lock manager's control (dlm/control.c, view.c, and the form
  * in which it is saved, wire.c), in some runs the leases of two service addresses
  * (src/cluster/lease*.c). DRBD, the kernel's lockspace, the network, the failure detector, the
  * supervising process that keeps what it is told, and clients that write are made up here. A seed
@@ -37,7 +37,7 @@
 #ifndef TESTS_SIM_STORAGE_H
 #define TESTS_SIM_STORAGE_H
 
-#include "services/dlm/control.h"
+#include "services/storage/dlm/control.h"
 #include "src/cluster/fence.h"
 #include "src/cluster/lease.h"
 

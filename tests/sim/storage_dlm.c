@@ -419,7 +419,7 @@ void storage_dlm_tick(struct storage_world *w, unsigned i)
 	    storage_below(w, 4) == 0)
 		wish(w, i, true);
 	/* A wish to leave in the absence of a process that hears it is lost:
-	 * services/dlm/README.md. */
+	 * services/storage/dlm/README.md. */
 	if (d->space == SPACE_IN && d->unmount && d->alive && w->node[i].server.number == 0) {
 		d->dies_in = 0;
 		wish(w, i, false);

@@ -15,7 +15,7 @@ import sys
 import pytest
 
 import test_web_server
-from supervised import LIBC, TOP, Supervised
+from supervised import LIBC, Supervised, source_of
 from test_sandbox import ENTER, NOTHING
 from unpacked import PHP_VERSION
 
@@ -48,7 +48,7 @@ class Front(test_web_server.Site):
         self.supervised.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, self.supervised.path("stage")]
 
     def change(self, service, old, new):
-        text = pathlib.Path(TOP, "services", f"{service}.service").read_text(encoding="utf-8")
+        text = source_of(f"{service}.service").read_text(encoding="utf-8")
         self.supervised.write(f"services/{service}.service", text.replace(old, new))
 
     def write_cluster(self, cluster):

@@ -69,7 +69,7 @@ def read_cluster(data):
     return state
 
 
-# It is a real-time process on a machine, too (services/node/gossip.service): who gets no processor for half a second is a suspect.
+# It is a real-time process on a machine, too (services/node/node/gossip.service): who gets no processor for half a second is a suspect.
 FIRST = ["chrt", "--fifo", "1"]
 if subprocess.run([*FIRST, "true"], capture_output=True, check=False).returncode != 0:
     FIRST = []

@@ -93,7 +93,7 @@ class LeaseCluster:
         return self.directory / f"{name}-{lease}"
 
     def services(self, node):
-        shipped = pathlib.Path(TOP, "services/node/gossip.service").read_text(encoding="utf-8")
+        shipped = pathlib.Path(TOP, "services/node/node/gossip.service").read_text(encoding="utf-8")
         # All of it but the machine's network, which is not ours to set up here.
         services = {"gossip": re.sub(r"(?m)^requires = network\n", "", shipped)}
         for lease, (role, _) in self.leases.items():

@@ -26,9 +26,15 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 0x4206, 0x4207, 0x40000000
 
 
+def source_of(name):
+    """The path of FEATURE or FEATURE/FILE, whichever group it belongs to."""
+    path, = pathlib.Path(TOP, "services").glob(f"*/{name}")
+    return path
+
+
 def shipped_service(name):
     """The text of a built-in service, whichever feature it belongs to."""
-    path, = pathlib.Path(TOP, "services").glob(f"*/{name}.service")
+    path, = pathlib.Path(TOP, "services").glob(f"*/*/{name}.service")
     return path.read_text(encoding="utf-8")
 
 
@@ -128,7 +134,7 @@ class Supervised:
         os.makedirs(os.path.dirname(self.run))
         if SANITIZED:
             # An empty root holds no dynamic loader, and the shipped filter no calls of a sanitizer.
-            with open(os.path.join(TOP, "services/node/log.service"), encoding="utf-8") as file:
+            with open(os.path.join(TOP, "services/node/node/log.service"), encoding="utf-8") as file:
                 self.write("services/log.service", "".join(line for line in file
                                                            if line.split(" ")[0] not in ("root", "seccomp", "memory-max")))
         for name, text in services.items():

@@ -46,7 +46,7 @@ def test_product_is_static_and_position_independent():
 @only_product
 def test_gossip_can_lock_the_program_in_memory():
     """Static tables for 2,000 sites outgrew its limit. A quarter is left for the heap."""
-    limit = re.search(r"limit-memlock = (\d+)M", (TOP / "services/node/gossip.service").read_text())
+    limit = re.search(r"limit-memlock = (\d+)M", (TOP / "services/node/node/gossip.service").read_text())
     mapped = sum(int(line.split()[5], 16) for line in readelf("-l").splitlines() if " LOAD " in line)
     assert 0 < mapped < 0.75 * (int(limit[1]) << 20)
 

@@ -80,7 +80,7 @@ class Databases:
     def __init__(self, where):
         self.where, self.shares = where, where / "shares"
         self.processes = []
-        with open(os.path.join(TOP, "services/database/mariadb.cnf.in"), encoding="utf-8") as file:
+        with open(os.path.join(TOP, "services/sites/database/mariadb.cnf.in"), encoding="utf-8") as file:
             settings = file.read().replace("/data/.database", str(where / "place"))
         (where / "settings").write_text(settings + "user = root\n")
         (where / "place").mkdir()

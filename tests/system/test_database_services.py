@@ -15,7 +15,7 @@ ELSEWHERE = ("when", "standby", "wants", "devices", "limit-nofile")
 
 
 def service(name, config):
-    text = pathlib.Path(TOP, "services/database", f"{name}@.service").read_text(encoding="utf-8")
+    text = pathlib.Path(TOP, "services/sites/database", f"{name}@.service").read_text(encoding="utf-8")
     text = without(text, *ELSEWHERE).replace("/data/.database", PLACE).replace("/data", "/srv").replace("/dev/dlm_database", "none")
     return text.replace("database-place module@tcp_diag", "place").replace("paths-read = /etc ", f"paths-read = /etc {config} ")
 
@@ -31,7 +31,7 @@ def cluster(more=""):
         file.write(f"database-key = {'B' * 42}A=\n")
     for name in ("mariadb", "database-tend", "database-limits", "database-tables"):
         site.write(f"services/{name}@.service", service(name, config))
-    settings = pathlib.Path(TOP, "services/database/mariadb.cnf.in").read_text(encoding="utf-8")
+    settings = pathlib.Path(TOP, "services/sites/database/mariadb.cnf.in").read_text(encoding="utf-8")
     site.write("services/database/mariadb.cnf.in", settings.replace("/data/.database", PLACE))
     with open(config / "profiles/test.profile", "a", encoding="ascii") as file:
         file.write("on-request = database-tend@db database-limits@db database-tables@db\n")

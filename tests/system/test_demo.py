@@ -657,7 +657,7 @@ def host_files(demo):
 
 def switch_spare_on(demo):
     """As if no web node were there: these machines do not gossip."""
-    shipped = (TOP / "services/vm/spare-web@.service").read_text(encoding="utf-8")
+    shipped = (TOP / "services/node/vm/spare-web@.service").read_text(encoding="utf-8")
     services = demo.state / "host/config/services"
     services.mkdir(exist_ok=True)
     kept = [line for line in shipped.splitlines() if line.split(" ")[0] not in ("when", "linger")]

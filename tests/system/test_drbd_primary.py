@@ -16,7 +16,7 @@ import pytest
 from drbd_place import POSSIBLE, DrbdPlace
 from supervised import DEADLINE_S, wait_for
 
-LOCAL_MAGIC, SOLO = 0x666E6C31, 5  # services/drbd/fence_local.h, src/cluster/fence.h
+LOCAL_MAGIC, SOLO = 0x666E6C31, 5  # services/storage/drbd/fence_local.h, src/cluster/fence.h
 
 DRBDSETUP = """#!/bin/sh
 echo "$*" >>{log}

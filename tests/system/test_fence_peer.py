@@ -16,7 +16,7 @@ UNDECIDED, FENCED, USAGE = 1, 7, 2
 
 
 class Worker:
-    """The fence worker's end of RUN/fence (services/drbd/fence_local.h)."""
+    """The fence worker's end of RUN/fence (services/storage/drbd/fence_local.h)."""
 
     def __init__(self, run):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)

@@ -53,7 +53,7 @@ class Host:
         self.notes = directory / "notes"
         self.program = directory / "vm.py"
         self.program.write_text(VM)
-        text = pathlib.Path(TOP, "services/vm/spare-web@.service").read_text(encoding="utf-8").replace("%i", "web2")
+        text = pathlib.Path(TOP, "services/node/vm/spare-web@.service").read_text(encoding="utf-8").replace("%i", "web2")
         for key, value in (("linger", f"{LINGER_S}s"), ("stop-timeout", "8s"), ("restart-delay", "100ms")):
             text, count = re.subn(f"(?m)^{key} = .*", f"{key} = {value}", text)
             assert count == 1, key

@@ -19,14 +19,14 @@ import pytest
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from network import Inside  # noqa: E402
 from outside import whole_log  # noqa: E402
-from supervised import BINARY, SANITIZED, TOP, children_of_all, wait_for  # noqa: E402
+from supervised import BINARY, SANITIZED, children_of_all, source_of, wait_for  # noqa: E402
 from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 
 needs_tls = pytest.mark.skipif(SANITIZED, reason="about other programs; once is enough")
 
 
 def of(folder, name):
-    with open(os.path.join(TOP, "services", folder, f"{name}.service"), encoding="utf-8") as file:
+    with open(source_of(f"{folder}/{name}.service"), encoding="utf-8") as file:
         return file.read()
 
 

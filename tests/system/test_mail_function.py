@@ -133,7 +133,7 @@ def run(directory, calls, *options, prefix=(), version=PHP_VERSION):
 
 def write_programs(directory):
     (directory / "runner.php").write_text(RUNNER, "utf-8")
-    (directory / "mail.php").write_text(pathlib.Path(TOP, "services/php-cgi/mail.php.in").read_text("utf-8").replace("%%", "%"), "utf-8")
+    (directory / "mail.php").write_text(pathlib.Path(TOP, "services/php/php-cgi/mail.php.in").read_text("utf-8").replace("%%", "%"), "utf-8")
 
 
 @pytest.fixture(scope="module", name="results", params=PHP_VERSIONS)

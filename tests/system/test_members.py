@@ -51,7 +51,7 @@ class Three:
         return "\n".join(lines) + "\n"
 
     def start(self, name):
-        shipped = pathlib.Path(TOP, "services/node/gossip.service").read_text(encoding="utf-8")
+        shipped = pathlib.Path(TOP, "services/node/node/gossip.service").read_text(encoding="utf-8")
         # All of it but the machine's network, which is not ours to set up here.
         services = {"gossip": re.sub(r"(?m)^requires = network\n", "", shipped)}
         files = {"cluster.conf": self.cluster_file(),

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="only roo
 
 
 def test_who_can_give_it_more_is_told():
-    service = pathlib.Path(TOP, "services/node/memory.service").read_text(encoding="utf-8")
+    service = pathlib.Path(TOP, "services/node/node/memory.service").read_text(encoding="utf-8")
     node = Supervised({}, "memory")
     meminfo = pathlib.Path(node.path("meminfo"))
 

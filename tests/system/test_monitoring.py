@@ -106,7 +106,7 @@ def test_requests_are_counted_and_a_client_cannot_forge_them(h):
 
 
 def test_promtool_accepts_the_metrics_and_the_rules_and_panels_use_only_those(h):
-    folder = pathlib.Path(TOP, "services/monitor")
+    folder = pathlib.Path(TOP, "services/operation/monitor")
     for name in NODES:
         subprocess.run(peers.program("/usr/bin/promtool", "check", "metrics"), input=fetch(f"http://{h.address(name)}:9746/metrics").encode(),
                        check=True)

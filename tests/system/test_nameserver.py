@@ -40,7 +40,7 @@ def name_server(node):
 
 def test_who_must_see_to_it_is_told():
     keys = keygen()
-    service = pathlib.Path(TOP, "services/names/nameserver@.service").read_text(encoding="utf-8")
+    service = pathlib.Path(TOP, "services/node/names/nameserver@.service").read_text(encoding="utf-8")
     cluster = (f"cluster = testing\nvoters = data1\nnameserver = 127.0.0.1\n[node data1]\nrole = data\naddress = 10.0.0.1/24\n"
                f"disk = serial:data\nkey = {keys['key']}\n")
     node = Supervised({"nameserver@": service}, "nameserver@%{nameservers}", namespace=True,

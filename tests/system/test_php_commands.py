@@ -75,7 +75,7 @@ def test_a_command_ends_with_its_client(site, client):
 
 def test_commands_have_the_sandbox_of_scheduled_tasks():
     def sandbox(name):
-        text = pathlib.Path(TOP, f"services/php-cgi/{name}@.service").read_text().replace("cron-mail-", "command@")
+        text = pathlib.Path(TOP, f"services/php/php-cgi/{name}@.service").read_text().replace("cron-mail-", "command@")
         text = text.replace(" /usr/bin/mariadb /usr/bin/mariadb-dump /bin/gzip", "")
         return [line for line in text.partition("\nuser =")[2].splitlines() if not line.startswith(("#", "seccomp", "hidden"))]
 

@@ -74,7 +74,7 @@ def test_the_log_process_gets_no_further_than_its_directory(tmp_path):
     """The story: its root is empty, but the descriptor of the directory was of the machine's: "../../.." led to every file."""
     os.chmod(tmp_path, 0o755)
     subprocess.run(["gcc", "-O1", "-static", "-o", tmp_path / "thief", os.path.join(TOP, "tests/helpers/log-thief.c")], check=True)
-    with open(os.path.join(TOP, "services/node/log.service"), encoding="utf-8") as file:
+    with open(os.path.join(TOP, "services/node/node/log.service"), encoding="utf-8") as file:
         text = "".join(line for line in file if line.split(" ")[0] not in ("start", "root", "seccomp"))
     with Supervised({"log": text + f"start = /thief\nroot = {tmp_path}\n"}, "log") as s:
         wait_for("its attempts", lambda: "thief: a file of the machine: " in s.messages())

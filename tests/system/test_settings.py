@@ -39,7 +39,7 @@ class Sites(LeaseCluster):
 
     def shipped(self, role):
         name = "settings-store" if role == "data" else "settings"
-        text = pathlib.Path(TOP, f"services/settings/{name}.service").read_text(encoding="utf-8")
+        text = pathlib.Path(TOP, f"services/operation/settings/{name}.service").read_text(encoding="utf-8")
         text = re.sub(r"(?m)^(requires = ocfs2|after = network gossip)$", "", text)
         text = re.sub(r"(?m)^paths-(read|write) = .*$", lambda line: f"{line[0]} {tempfile.gettempdir()}", text)
         return name, text.replace("/data/.settings", str(self.directory / "settings"))

@@ -20,7 +20,7 @@ import time
 
 import pytest
 
-from supervised import SANITIZED, TOP, Supervised, bound, free_port, wait_for
+from supervised import SANITIZED, Supervised, bound, free_port, source_of, wait_for
 from unpacked import PHP_VERSION, needs_programs
 
 pytestmark = [
@@ -122,7 +122,7 @@ def shipped(folder, place, port, own=()):
         "runtime-directory = passwords\n": "",
     }
     texts = {}
-    for path in pathlib.Path(TOP, "services", folder).iterdir():
+    for path in source_of(folder).iterdir():
         if path.suffix not in (".service", ".in"):
             continue
         text = next((file for file in own if file.name == path.name), path).read_text(encoding="utf-8")

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "services/agent/agent.h"
+#include "services/operation/agent/agent.h"
 
 /* Both made by `agent.request_frame(b"8 bytes.", RUN, payload)` of image/demo/agent.py. */
 static const uint8_t sample[] = "sVa1"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "services/backends/gate.h"
+#include "services/web/backends/gate.h"
 
 static struct backend made(uint8_t last, enum backend_state state, bool ready)
 {

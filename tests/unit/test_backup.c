@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/backup/queue.h"
+#include "services/operation/backup/queue.h"
 
 #define DAY	 ((time_t)86400)
 #define MIDNIGHT ((time_t)1798070400) /* 2026-12-24 */

@@ -47,7 +47,7 @@ static long stats;
 #define fstatat(...) (stats++, fstatat(__VA_ARGS__))
 #define write	     tell_kernel
 #define read	     ask_kernel
-#include "services/share/cull.c"
+#include "services/nfs/share/cull.c"
 #undef write
 #undef read
 

@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "services/certificates/challenge.h"
-#include "services/certificates/order.h"
-#include "services/certificates/pair.h"
-#include "services/certificates/renewal.h"
+#include "services/web/certificates/challenge.h"
+#include "services/web/certificates/order.h"
+#include "services/web/certificates/pair.h"
+#include "services/web/certificates/renewal.h"
 #include "src/base/small_file.h"
 #include "src/syntax/lines.h"
 

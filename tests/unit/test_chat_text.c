@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/notify/message.c" /* NOLINT(bugprone-suspicious-include) */
+#include "services/operation/notify/message.c" /* NOLINT(bugprone-suspicious-include) */
 
 /* A chat showed the first title, and "(and 3 more)". */
 static void it_has_each_title_that_fits_and_no_text_of_a_site(void **state)

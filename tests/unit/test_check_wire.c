@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "services/check/http.h"
+#include "services/node/check/http.h"
 #include "src/base/fastcgi.h"
 
 #define ARRAY_COUNT(array) (sizeof(array) / sizeof((array)[0]))

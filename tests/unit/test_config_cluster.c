@@ -9,15 +9,15 @@
 
 #include <cmocka.h>
 
-#include "services/certificates/feature.h"
-#include "services/clock/feature.h"
-#include "services/lighttpd/feature.h"
-#include "services/mail/feature.h"
-#include "services/names/feature.h"
-#include "services/php-cgi/feature.h"
-#include "services/quota/feature.h"
-#include "services/share-files/feature.h"
-#include "services/ssh/feature.h"
+#include "services/web/certificates/feature.h"
+#include "services/node/clock/feature.h"
+#include "services/web/lighttpd/feature.h"
+#include "services/sites/mail/feature.h"
+#include "services/node/names/feature.h"
+#include "services/php/php-cgi/feature.h"
+#include "services/storage/quota/feature.h"
+#include "services/sites/share-files/feature.h"
+#include "services/node/ssh/feature.h"
 #include "src/clusterfile/parse.h"
 #include "src/clusterfile/sections.h"
 

@@ -5,7 +5,7 @@
 #include "src/clusterfile/reader.h"
 #include "src/compile/check.h"
 #include "src/base/embedded.h"
-#include "services/php-cgi/workers.h"
+#include "services/php/php-cgi/workers.h"
 #include "src/site/site.h"
 
 static void clear(void)

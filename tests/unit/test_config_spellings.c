@@ -8,11 +8,11 @@
 
 #include <cmocka.h>
 
-#include "services/lighttpd/feature.h"
-#include "services/mail/feature.h"
-#include "services/names/feature.h"
-#include "services/php-cgi/feature.h"
-#include "services/quota/feature.h"
+#include "services/web/lighttpd/feature.h"
+#include "services/sites/mail/feature.h"
+#include "services/node/names/feature.h"
+#include "services/php/php-cgi/feature.h"
+#include "services/storage/quota/feature.h"
 #include "src/clusterfile/parse.h"
 #include "src/syntax/lines.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/drbd/data_judge.h"
+#include "services/storage/drbd/data_judge.h"
 
 #define MIB(n) (UINT64_C(n) << 20)
 

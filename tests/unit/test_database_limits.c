@@ -8,10 +8,10 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "services/database/feature.h"
-#include "services/database/limits.h"
-#include "services/php-cgi/feature.h"
-#include "services/quota/feature.h"
+#include "services/sites/database/feature.h"
+#include "services/sites/database/limits.h"
+#include "services/php/php-cgi/feature.h"
+#include "services/storage/quota/feature.h"
 
 #define GIB (1024 * MIB)
 

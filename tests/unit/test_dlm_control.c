@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/control.h"
+#include "services/storage/dlm/control.h"
 
 #define SPACE "DD33"
 #define PEER  2u /* its number on the wire */

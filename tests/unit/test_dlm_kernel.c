@@ -11,7 +11,7 @@
 
 #include <sched.h>
 
-#include "services/dlm/kernel.c"
+#include "services/storage/dlm/kernel.c"
 
 static void test_events(void **state)
 {

@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/link.h"
+#include "services/storage/dlm/link.h"
 #include "tests/unit/own_network.h"
 
 enum { PATIENCE_MS = 60000 };

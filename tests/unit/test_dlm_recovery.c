@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/recovery.h"
+#include "services/storage/dlm/recovery.h"
 
 #define LIMIT 12
 #define NEVER 1000

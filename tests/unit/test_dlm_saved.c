@@ -10,11 +10,11 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/saved.h"
+#include "services/storage/dlm/saved.h"
 
 #undef SAVED_DIRECTORY
 #define SAVED_DIRECTORY "saved"
-#include "services/dlm/saved.c"
+#include "services/storage/dlm/saved.c"
 
 static char directory[] = "/tmp/test-dlm-saved-XXXXXX";
 

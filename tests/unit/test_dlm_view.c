@@ -17,7 +17,7 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/view.h"
+#include "services/storage/dlm/view.h"
 
 #define QUEUE_MAX 512
 #define SCHEDULES 3000

@@ -12,15 +12,15 @@
 
 #include <cmocka.h>
 
-#include "services/dlm/link.h"
-#include "services/dlm/saved.h"
+#include "services/storage/dlm/link.h"
+#include "services/storage/dlm/saved.h"
 
 #define SHOWN 42 /* exit code */
 
 static int save_result;
 #define saved_write(message)	       (save_result)
 #define link_show(link, name, machine) exit(SHOWN)
-#include "services/dlm/dlm.c"
+#include "services/storage/dlm/dlm.c"
 
 static char directory[] = "/tmp/test-dlm-worker-XXXXXX";
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/drbd/state.h"
+#include "services/storage/drbd/state.h"
 
 static bool line(struct drbd_state *state, const char *text)
 {

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "services/database/dump_floats.h"
+#include "services/sites/database/dump_floats.h"
 #include "tests/unit/scratch_directory.h"
 
 static bool reaches_server(pid_t writer)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/drbd/fence_disk.h"
+#include "services/storage/drbd/fence_disk.h"
 
 static void counts_of_the_kernel_are_read(void **state)
 {

@@ -17,7 +17,7 @@ static int channel[2];
 #define drbd_put_away	 put_away
 #define drbd_is_put_away is_put_away
 #define drbd_take_back	 take_back
-#include "services/drbd/fence.c"
+#include "services/storage/drbd/fence.c"
 
 static enum { IN_USE, AWAY, BEHIND } disk;
 

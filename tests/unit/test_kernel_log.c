@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/kernel/allowance.h"
+#include "services/node/kernel/allowance.h"
 
 static const struct {
 	const char *text;

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "services/lighttpd/site.h"
+#include "services/web/lighttpd/site.h"
 #include "src/clusterfile/parse.h"
 
 #define CLUSTER                                                                                    \

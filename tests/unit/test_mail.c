@@ -11,9 +11,9 @@
 
 /* A relay that takes everything, until the address of the share leaves. */
 #define post_send take
-#include "services/mail/count.h"
-#include "services/mail/queue.c"
-#include "services/mail/relay.h"
+#include "services/sites/mail/count.h"
+#include "services/sites/mail/queue.c"
+#include "services/sites/mail/relay.h"
 #include "src/base/arena.h"
 #include "src/syntax/mail.h"
 

@@ -17,9 +17,9 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/grace.h"
-#include "services/nfsd/finish.h"
-#include "services/nfsd/gone.h"
+#include "services/nfs/nfsd/grace.h"
+#include "services/nfs/nfsd/finish.h"
+#include "services/nfs/nfsd/gone.h"
 
 enum { PHP1, PHP2, WEB1 };
 

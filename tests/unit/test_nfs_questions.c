@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include "services/nfsd/nfs-clients.c"
+#include "services/nfs/nfsd/nfs-clients.c"
 
 static char directory[] = "/tmp/nfs-questions-XXXXXX";
 

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/records.h"
+#include "services/nfs/nfsd/records.h"
 
 static uint8_t file[RECORDS_BYTES], disk[RECORDS_BYTES];
 static struct records records;

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/rpcbind.h"
+#include "services/nfs/nfsd/rpcbind.h"
 
 /* SET of version 4: mark, id, call, RPC 2, rpcbind, 4, SET, then AUTH_NONE twice. */
 static const uint8_t call[] = {0x80, 0, 0, 40,	 1,    2, 3, 4, 0, 0, 0, 0, 0, 0, 0,

@@ -10,7 +10,7 @@
 
 #include <arpa/inet.h>
 
-#include "services/nfsd/exports.h"
+#include "services/nfs/nfsd/exports.h"
 
 static struct cluster cluster;
 static struct cluster_share shares[CLUSTER_SHARES_MAX + 2];

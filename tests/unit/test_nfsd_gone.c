@@ -20,7 +20,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/gone.h"
+#include "services/nfs/nfsd/gone.h"
 
 #define CLIENTS 3
 

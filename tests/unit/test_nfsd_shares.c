@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/shares.c"
+#include "services/nfs/nfsd/shares.c"
 #include "src/base/small_file.h"
 
 #define MARK  "a.example/" SERVED_BY

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/nfsd/stall.h"
+#include "services/nfs/nfsd/stall.h"
 #include "src/site/serving.h"
 
 #define LIMIT 20

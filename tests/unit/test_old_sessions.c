@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "services/share-files/old-sessions.c"
+#include "services/sites/share-files/old-sessions.c"
 
-#include "services/php-cgi/feature.h"
+#include "services/php/php-cgi/feature.h"
 
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 2000000000 };
 

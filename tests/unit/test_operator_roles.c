@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "services/operator/roles.h"
-#include "services/ssh/command.h"
+#include "services/operation/operator/roles.h"
+#include "services/node/ssh/command.h"
 
 static void expect_role(enum operator_role role, const char *const command[])
 {

@@ -8,7 +8,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#include "services/certificates/pace.h"
+#include "services/web/certificates/pace.h"
 #include "src/base/tree.h"
 
 static void new_sites_stay_below_the_limit_and_leave_room_for_renewals(void **state)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/quota/quota.c"
+#include "services/storage/quota/quota.c"
 
 #define GIB (1ull << 30)
 

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "services/quota/correction.h"
+#include "services/storage/quota/correction.h"
 #include "src/base/tree.h"
 
 static char root[64];

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/share/server_probe.c"
+#include "services/nfs/share/server_probe.c"
 
 #define PATIENCE_MS 60000
 

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "services/settings/channel.h"
+#include "services/operation/settings/channel.h"
 #include "src/base/x25519.h"
 
 struct end {

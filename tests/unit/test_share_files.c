@@ -19,12 +19,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "services/share-files/complete.h"
-#include "services/share-files/feature.h"
-#include "services/share-files/seed.h"
+#include "services/sites/share-files/complete.h"
+#include "services/sites/share-files/feature.h"
+#include "services/sites/share-files/seed.h"
 #include "src/site/serving.h"
 #include "src/site/staging.h"
-#include "services/share-files/sweep.h"
+#include "services/sites/share-files/sweep.h"
 #include "src/site/tree_copy.h"
 
 static char root[] = "/tmp/test-share-files-XXXXXX";

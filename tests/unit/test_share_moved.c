@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "services/share/moved.h"
-#include "services/share/silence.h"
+#include "services/nfs/share/moved.h"
+#include "services/nfs/share/silence.h"
 #include "src/kernel/tcp_abort.h"
 
 /* A planned move gave 503: the old server's last announcement had used up the new one's time. */

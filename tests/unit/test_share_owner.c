@@ -24,7 +24,7 @@ static int racing_fchownat(int fd, const char *name, uid_t user, gid_t group, in
 }
 
 #define fchownat racing_fchownat
-#include "services/share-files/share-owner.c"
+#include "services/sites/share-files/share-owner.c"
 
 enum { OLD = 800, NEW = 1001, WEB = 33 };
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/php-cgi/usage.h"
+#include "services/php/php-cgi/usage.h"
 
 #define STEP_MS 5000
 

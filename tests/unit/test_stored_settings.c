@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "services/machine/stored.h"
+#include "services/operation/machine/stored.h"
 
 #define FIRST  (12 * MIB)
 #define SECOND (14 * MIB)

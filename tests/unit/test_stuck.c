@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/share/stuck.h"
+#include "services/nfs/share/stuck.h"
 
 /* As Linux 6.1 writes it, without most of the counters. */
 #define CACHE "device /dev/vdb mounted on /var/cache/fscache with fstype ext4\n"

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "services/network/paths.h"
+#include "services/node/network/paths.h"
 
 #define PEERS 3
 #define DEAD  0

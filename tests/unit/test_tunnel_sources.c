@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "services/network/feature.h"
-#include "services/network/sources.h"
+#include "services/node/network/feature.h"
+#include "services/node/network/sources.h"
 #include "src/base/subprocess.h"
 #include "src/machine/machine.h"
 

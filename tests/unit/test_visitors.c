@@ -10,7 +10,7 @@
 
 #include <arpa/inet.h>
 
-#include "services/address/visitor.h"
+#include "services/node/address/visitor.h"
 
 /* A request of 5 bytes from 192.0.2.7:40000 to 10.77.0.100:80, with timestamps. */
 static const uint8_t request4[] = {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/wake/plan.h"
+#include "services/php/wake/plan.h"
 
 #define NOW_MS 100000
 #define SITES  3

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "services/php-cgi/workers.h"
+#include "services/php/php-cgi/workers.h"
 
 static void their_number_follows_the_machine(void **state)
 {

@@ -62,7 +62,7 @@ def copy_state(source, target):
 
 
 def toggle_local(path):
-    """Between a filesystem of a cluster and of one machine, as services/ocfs2/upgrade.c does."""
+    """Between a filesystem of a cluster and of one machine, as services/storage/ocfs2/upgrade.c does."""
     with open(path, "r+b") as disk:
         features, = struct.unpack("<I", os.pread(disk.fileno(), 4, 8192 + 0xe0))
         os.pwrite(disk.fileno(), struct.pack("<I", features ^ 0x88), 8192 + 0xe0)

@@ -36,10 +36,11 @@ def files_of(node):
              for name, words in troubles.items()}
     files["profiles/data.profile"] = re.sub(r"(?m)^services = ", f"services = {' '.join(troubles)} ", shipped("profiles/data.profile"))
     if node == "data1":
-        watchdog = shipped("services/nfsd/nfsd-watchdog.service")
+        watchdog = shipped("services/nfs/nfsd/nfsd-watchdog.service")
         files["services/nfsd-watchdog.service"] = re.sub(r"@nfsd-watchdog \d+", f"@nfsd-watchdog {LIMIT_S}", watchdog)
     else:
-        files["services/dlm-watchdog.service"] = re.sub(r"@dlm-watchdog \d+", "@dlm-watchdog 20", shipped("services/dlm/dlm-watchdog.service"))
+        files["services/dlm-watchdog.service"] = re.sub(r"@dlm-watchdog \d+", "@dlm-watchdog 20",
+                                                        shipped("services/storage/dlm/dlm-watchdog.service"))
     return files
 
 

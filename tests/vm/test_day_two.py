@@ -117,7 +117,7 @@ def test_a_backup_continues_when_its_node_dies_and_a_person_is_told_once(hosting
         wait_for("the alert", lambda: query(f'ALERTS{{alertname="NodeDead",alertstate="firing",member="{active}"}}'))
         (hosting.cloud.folder / "down.html").write_text(page())
         wait_for("the backup", lambda: query("supervisor_site_backup_timestamp_seconds > 0") or time.sleep(2), BOOT_S)
-        names = set(re.findall(r'\{"(\w+)", "(?:gauge|counter)"', pathlib.Path(TOP, "services/monitor/catalog.c").read_text()))
+        names = set(re.findall(r'\{"(\w+)", "(?:gauge|counter)"', pathlib.Path(TOP, "services/operation/monitor/catalog.c").read_text()))
         names -= {"alarm", "sites_awake"}  # no site of this cluster can rest
         assert [name for name in names if not query(f"supervisor_{name}")] == []
     hosting.servers[active].start()

@@ -62,7 +62,7 @@ def give_quota(cluster):
 
 
 def was_left_in_the_middle(path):
-    """Of an upgrade, by a power cut: the filesystem says that it belongs to one machine (services/ocfs2/upgrade.c)."""
+    """Of an upgrade, by a power cut: the filesystem says that it belongs to one machine (services/storage/ocfs2/upgrade.c)."""
     with open(path, "r+b") as disk:
         disk.seek(8192 + 0xe0)
         features, = struct.unpack("<I", disk.read(4))

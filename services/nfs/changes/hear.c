@@ -1,0 +1,372 @@
+/* The php node's side. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/stat.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "services/nfs/changes/changes.h"
+#include "services/nfs/nfsd/members.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/base/socket.h"
+#include "src/kernel/kernel_file.h"
+#include "src/site/site.h"
+#include "src/worker/worker.h"
+
+#define TELLERS_MAX 8
+#define HEARD_BYTES 65536
+#define AGAIN_MS    1000
+#define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
+#define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
+#define BOOTING_MS  6000 /* more than a try that times out, and the next one */
+#define CACHES	    "/proc/sys/vm/drop_caches"
+#define SILENTLY    "4" /* from now on, no word of that in the kernel's log */
+#define NAMES	    "2" /* what is known of files and names */
+
+struct teller {
+	struct cluster_node node;
+	size_t index; /* of the node */
+	int fd;	      /* -1: none */
+	bool told;
+	uint64_t until_ms; /* without a connection: the next try; else it has to be heard by then */
+	/* It was dead, and its port has been closed since: so it changes nothing yet. */
+	uint64_t booting_until_ms;
+	char heard[HEARD_BYTES];
+	size_t bytes;
+};
+
+/* Who asks the server of a share may wait for it: so each share has a process of its own, while there is
+ * something to ask for. */
+struct asker {
+	pid_t pid;    /* 0: none */
+	int paths[2]; /* the pipe that it reads; 0: there was nothing yet */
+};
+
+struct hearer {
+	struct worker_context context;
+	const char *directory;
+	struct teller teller[TELLERS_MAX];
+	size_t count;
+	struct asker asker[CLUSTER_SHARES_MAX];
+	int signals;
+	int members; /* -1: nobody is known to be dead */
+	bool dead[CLUSTER_NODES_MAX];
+	bool missed; /* a change, perhaps, since all was forgotten */
+	uint64_t forgot_ms;
+	char said[256];
+};
+
+/* The kernel asks the file servers anew for whatever is needed. */
+static void forget(struct hearer *h)
+{
+	if (kernel_file_write(CACHES, NAMES) < 0)
+		fatal("write %s", CACHES);
+	h->missed = false;
+	h->forgot_ms = loop_now_ms();
+}
+
+/* ---- what has changed */
+
+static const char *next_of(const char *path)
+{
+	return path + strlen(path) + 1;
+}
+
+/* Each path is written at once, and so read whole, but for the last one that there is room for. */
+static _Noreturn void ask(int paths)
+{
+	static char heard[HEARD_BYTES];
+	struct pollfd wait = {.fd = paths, .events = POLLIN};
+	size_t bytes = 0;
+	struct statx known;
+
+	while (poll(&wait, 1, IDLE_MS) > 0 || bytes > 0) {
+		const ssize_t count = read(paths, heard + bytes, sizeof(heard) - bytes);
+		if (count <= 0)
+			break;
+		bytes += (size_t)count;
+		const char *path = heard, *const end = memrchr(heard, '\0', bytes);
+		/* Only the attributes: what this node has not written yet is not waited for. */
+		for (; end && path <= end; path = next_of(path))
+			syscall(SYS_statx, AT_FDCWD, path,
+				AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MODE, &known);
+		bytes -= (size_t)(path - heard);
+		memmove(heard, path, bytes);
+	}
+	_exit(0);
+}
+
+/* As the user of the share, who may look everywhere in it. */
+static void begin_asking(const struct hearer *h, struct asker *asker,
+			 const struct cluster_share *share)
+{
+	asker->pid = fork();
+	if (asker->pid < 0)
+		fatal("fork");
+	if (asker->pid > 0)
+		return;
+	if (chdir(h->directory) < 0 || setgid(share->user) < 0 || setuid(share->user) < 0)
+		fatal("become user %u", share->user);
+	prctl(PR_SET_PDEATHSIG, SIGKILL); /* a change of user undoes it */
+	ask(asker->paths[0]);
+}
+
+/* The directory is read, because a look at the mount itself could wait for its server. */
+static bool has_mount_point(const struct hearer *h, const struct cluster_share *share)
+{
+	static ino_t listed[CLUSTER_SHARES_MAX];
+
+	return sites_listed(h->context.cluster, AT_FDCWD, h->directory, "", listed) < 0 ||
+	       listed[share - h->context.cluster->share];
+}
+
+static void ask_for(struct hearer *h, const char *path)
+{
+	const struct cluster *cluster = h->context.cluster;
+	const size_t bytes = strlen(path) + 1;
+	char name[NAME_BYTES];
+
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(path, "/"), path);
+	const struct cluster_share *share = cluster_find_share(cluster, name);
+	if (!share || !changes_count(share))
+		return;
+	struct asker *asker = &h->asker[share - cluster->share];
+	if (asker->pid == 0 && site_can_rest(share) && !has_mount_point(h, share))
+		return;
+	if (asker->paths[0] == 0 && pipe2(asker->paths, O_CLOEXEC | O_NONBLOCK) < 0)
+		fatal("pipe");
+	if (write(asker->paths[1], path, bytes) != (ssize_t)bytes)
+		h->missed = true;
+	if (asker->pid == 0)
+		begin_asking(h, asker, share);
+}
+
+static bool has_paths(const struct asker *asker)
+{
+	return poll(&(struct pollfd){.fd = asker->paths[0], .events = POLLIN}, 1, 0) > 0;
+}
+
+static void release(struct asker *asker)
+{
+	close(asker->paths[0]);
+	close(asker->paths[1]);
+	*asker = (struct asker){0};
+}
+
+/* Sites change by a reload: a restart would cost all sites their cache. */
+static void follow_signals(struct hearer *h, int wait_ms)
+{
+	if (worker_wait(&h->context, h->signals, wait_ms) == WORKER_STOP)
+		exit(0);
+	for (struct asker *asker = h->asker; asker < h->asker + CLUSTER_SHARES_MAX; asker++)
+		if (asker->paths[0]) {
+			h->missed |= has_paths(asker);
+			release(asker);
+		}
+}
+
+/* One that has ended may have left something. */
+static void reap(struct hearer *h)
+{
+	const struct cluster *cluster = h->context.cluster;
+	pid_t pid;
+
+	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+		for (size_t i = 0; i < cluster->share_count; i++) {
+			struct asker *asker = &h->asker[i];
+			if (asker->pid != pid)
+				continue;
+			asker->pid = 0;
+			if (has_paths(asker))
+				begin_asking(h, asker, &cluster->share[i]);
+			else
+				release(asker);
+		}
+}
+
+/* ---- the data nodes */
+
+static void leave(struct teller *t)
+{
+	if (t->fd >= 0)
+		close(t->fd);
+	t->fd = -1;
+	t->told = false;
+	t->bytes = 0;
+	t->until_ms = loop_now_ms() + AGAIN_MS;
+}
+
+static void try(struct teller *t)
+{
+	const struct sockaddr_in to = {.sin_family = AF_INET,
+				       .sin_addr = t->node.address.address,
+				       .sin_port = htons(CHANGES_PORT)};
+
+	t->fd = socket_reserved(htonl(INADDR_ANY), SOCK_NONBLOCK);
+	if (t->fd < 0)
+		fatal("socket with a port of root's");
+	t->until_ms = loop_now_ms() + UNTOLD_MS;
+	if (connect(t->fd, (const struct sockaddr *)&to, sizeof(to)) < 0 && errno != EINPROGRESS)
+		leave(t);
+}
+
+static bool is_booting(const struct teller *t)
+{
+	return loop_now_ms() < t->booting_until_ms;
+}
+
+static void hear(struct hearer *h, struct teller *t)
+{
+	const ssize_t count = recv(t->fd, t->heard + t->bytes, sizeof(t->heard) - t->bytes, 0);
+
+	if (count < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (count < 0 && errno == ECONNREFUSED && is_booting(t))
+		t->booting_until_ms = loop_now_ms() + BOOTING_MS;
+	if (count <= 0) {
+		leave(t);
+		return;
+	}
+	t->bytes += (size_t)count;
+	const char *start = t->heard, *last = memrchr(t->heard, '\0', t->bytes);
+	if (!last && t->bytes == sizeof(t->heard)) {
+		log_warnx("%s tells no paths", t->node.name);
+		leave(t);
+	}
+	if (!last)
+		return;
+	if (!t->told && (!is_booting(t) || strcmp(start, CHANGES_SINCE_START) != 0))
+		h->missed = true;
+	t->booting_until_ms = 0;
+	t->told = true;
+	t->until_ms = loop_now_ms() + UNTOLD_MS;
+	for (; start <= last; start = next_of(start))
+		ask_for(h, start);
+	t->bytes -= (size_t)(last + 1 - t->heard);
+	memmove(t->heard, last + 1, t->bytes);
+}
+
+static void say(struct hearer *h)
+{
+	char text[256] = "changes are told by";
+	size_t told = 0;
+
+	for (size_t i = 0; i < h->count; i++) {
+		if (!h->teller[i].told)
+			continue;
+		told++;
+		snprintf(text + strlen(text), sizeof(text) - strlen(text), " %s",
+			 h->teller[i].node.name);
+	}
+	if (told == 0)
+		strcpy(text, "no data node tells what changes");
+	if (strcmp(text, h->said) != 0)
+		worker_status("%s", text);
+	strcpy(h->said, text);
+}
+
+/* Changes are missed before a data node tells, in its last moment, and all the while that it lives
+ * and tells nothing: it is of an older release, say, or a firewall is in the way. */
+static void follow(struct hearer *h, struct teller *t, bool readable, uint64_t looked_ms)
+{
+	const bool told = t->told;
+
+	if (readable)
+		hear(h, t);
+	else if (looked_ms >= t->until_ms && t->fd >= 0)
+		leave(t);
+	else if (looked_ms >= t->until_ms)
+		try(t);
+	if (t->told != told)
+		log_info("%s %s what changes", t->node.name, t->told ? "tells" : "no longer tells");
+	if (!t->told && h->dead[t->index])
+		t->booting_until_ms = loop_now_ms() + BOOTING_MS;
+	if (!t->told && (told || !is_booting(t)))
+		h->missed = true;
+}
+
+static void follow_members(struct hearer *h)
+{
+	if (members_read(h->members, h->context.cluster, h->dead) < 0)
+		fatalx("the supervising process hung up");
+}
+
+static void turn(struct hearer *h)
+{
+	struct pollfd wait[2 + TELLERS_MAX] = {{.fd = h->members, .events = POLLIN},
+					       {.fd = h->signals, .events = POLLIN}};
+	const uint64_t now_ms = loop_now_ms();
+	uint64_t due_ms = (h->missed ? h->forgot_ms : now_ms) + UNTOLD_MS;
+
+	for (size_t i = 0; i < h->count; i++) {
+		wait[2 + i] = (struct pollfd){.fd = h->teller[i].fd, .events = POLLIN};
+		due_ms = MIN(due_ms, h->teller[i].until_ms);
+	}
+	if (poll(wait, 2 + h->count, (int)(MAX(due_ms, now_ms) - now_ms)) < 0)
+		fatal("poll");
+	if (wait[0].revents)
+		follow_members(h);
+	if (wait[1].revents)
+		follow_signals(h, 0);
+	for (size_t i = 0; i < h->count; i++)
+		follow(h, &h->teller[i], wait[2 + i].revents != 0, now_ms);
+	reap(h);
+	if (h->missed && loop_now_ms() - h->forgot_ms >= UNTOLD_MS)
+		forget(h);
+	say(h);
+}
+
+static bool is_needed(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (changes_count(&cluster->share[i]))
+			return true;
+	return false;
+}
+
+int changes_hear(const char *directory)
+{
+	static struct hearer h;
+
+	h.directory = directory;
+	h.signals = worker_signals();
+	if (h.signals < 0)
+		return 1;
+	worker_load(&h.context);
+	if (strcmp(h.context.self->role, "php") != 0)
+		return 69;
+	const int sign = open(CHANGES_HEARD, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+	if (sign < 0)
+		fatal("make %s", CHANGES_HEARD);
+	close(sign);
+	worker_ready();
+	const struct cluster *cluster = h.context.cluster;
+	for (size_t i = 0; i < cluster->node_count && h.count < TELLERS_MAX; i++)
+		if (strcmp(cluster->node[i].role, "data") == 0)
+			h.teller[h.count++] =
+				(struct teller){.node = cluster->node[i], .index = i, .fd = -1};
+	h.members = members_watch();
+	kernel_file_write(CACHES, SILENTLY);
+	for (;;) {
+		while (is_needed(h.context.cluster))
+			turn(&h);
+		for (size_t i = 0; i < h.count; i++)
+			leave(&h.teller[i]);
+		if (h.members >= 0)
+			close(h.members);
+		h.said[0] = '\0';
+		worker_status("no site has balance = sticky");
+		follow_signals(&h, -1);
+		h.members = members_watch();
+	}
+}

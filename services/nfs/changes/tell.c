@@ -1,0 +1,289 @@
+/* The data node's side. The kernel tells of each change on the filesystem, by the handle of a
+ * directory and a name in it (fanotify(7)). */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/fanotify.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "services/nfs/changes/changes.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/config/cluster.h"
+#include "src/worker/worker.h"
+
+#define CLIENTS_MAX   CLUSTER_NODES_MAX
+#define EVENTS_BYTES  65536
+#define OUT_BYTES     65536
+#define PATIENCE_S    1	 /* with a client that takes nothing; then it has to begin anew */
+#define REST_MS	      50 /* meanwhile the kernel makes one of many changes of a file */
+#define HANDLE_BYTES  128
+#define BACKLOG_MS    30000
+#define BACKLOG_BYTES 8192
+
+#define OF_NAMES (FAN_CREATE | FAN_DELETE | FAN_MOVED_FROM | FAN_MOVED_TO)
+#define OF_FILES (FAN_MODIFY | FAN_ATTRIB)
+
+struct teller {
+	struct worker_context context;
+	const char *directory;
+	int root, listener;
+	int events;		     /* -1 while nobody hears: then a change costs nothing */
+	int client[CLIENTS_MAX];     /* -1: a free place */
+	char out[OUT_BYTES];	     /* to be sent to all */
+	size_t out_bytes, last;	     /* … of which the last path begins here */
+	uint64_t beat_ms;	     /* when the next one is due */
+	char backlog[BACKLOG_BYTES]; /* all paths since the start */
+	size_t backlog_bytes;
+	uint64_t backlog_until_ms;
+	/* The directory that was looked for last, in this turn. */
+	unsigned char handle[HANDLE_BYTES];
+	size_t handle_bytes; /* 0: none */
+	char path[PATH_MAX]; /* "": it is no share's, or is no more */
+	bool names_told;     /* each path costs each php node a request to the file server */
+};
+
+static void drop(int *fd)
+{
+	close(*fd);
+	*fd = -1;
+}
+
+static void send_to(int *client, const char *bytes, size_t count)
+{
+	if (*client >= 0 && send(*client, bytes, count, MSG_NOSIGNAL) != (ssize_t)count)
+		drop(client);
+}
+
+static void flush(struct teller *t)
+{
+	for (size_t i = 0; t->out_bytes > 0 && i < CLIENTS_MAX; i++)
+		send_to(&t->client[i], t->out, t->out_bytes);
+	if (t->backlog_bytes + t->out_bytes > sizeof(t->backlog)) {
+		t->backlog_until_ms = 0;
+	} else {
+		memcpy(t->backlog + t->backlog_bytes, t->out, t->out_bytes);
+		t->backlog_bytes += t->out_bytes;
+	}
+	t->out_bytes = t->last = 0;
+}
+
+static void tell(struct teller *t, const char *name)
+{
+	const size_t most = strlen(t->path) + 1 + strlen(name) + 1;
+
+	if (t->out_bytes + most > sizeof(t->out))
+		flush(t);
+	char *to = t->out + t->out_bytes;
+	const int count = snprintf(to, most, "%s%s%s", t->path, name[0] ? "/" : "", name);
+	if (t->out_bytes > 0 && strcmp(t->out + t->last, to) == 0)
+		return;
+	t->last = t->out_bytes;
+	t->out_bytes += (size_t)count + 1;
+}
+
+/* The path of a directory below the one of the shares. What belongs to no share has a name with a
+ * dot. */
+static void find(struct teller *t, const struct file_handle *handle)
+{
+	const size_t bytes = sizeof(*handle) + handle->handle_bytes, top = strlen(t->directory);
+	char link[64], path[PATH_MAX];
+
+	if (bytes == t->handle_bytes && memcmp(t->handle, handle, bytes) == 0)
+		return;
+	t->path[0] = '\0';
+	t->names_told = false;
+	t->handle_bytes = bytes <= sizeof(t->handle) ? bytes : 0;
+	memcpy(t->handle, handle, t->handle_bytes);
+	const int fd = (int)syscall(SYS_open_by_handle_at, t->root, handle, O_PATH | O_CLOEXEC);
+	if (fd < 0)
+		return; /* it is no more: of that its parent tells */
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	const ssize_t count = readlink(link, path, sizeof(path) - 1);
+	close(fd);
+	if (count <= (ssize_t)top + 1 || memcmp(path, t->directory, top) != 0 || path[top] != '/' ||
+	    path[top + 1] == '.')
+		return;
+	path[count] = '\0';
+	strcpy(t->path, path + top + 1);
+}
+
+static void take(struct teller *t, const struct fanotify_event_metadata *event)
+{
+	const char *const start = (const char *)event, *const end = start + event->event_len;
+	const char *at = start + event->metadata_len;
+
+	while (at + sizeof(struct fanotify_event_info_fid) < end) {
+		const struct fanotify_event_info_fid *info = (const void *)at;
+		const struct file_handle *handle = (const void *)info->handle;
+		const char *name = (const char *)handle->f_handle + handle->handle_bytes;
+		at += info->hdr.len;
+		if (info->hdr.info_type != FAN_EVENT_INFO_TYPE_DFID_NAME)
+			continue;
+		find(t, handle);
+		if (t->path[0] && (event->mask & OF_NAMES) && !t->names_told) {
+			tell(t, "");
+			t->names_told = true;
+		}
+		if (t->path[0] && (event->mask & OF_FILES))
+			tell(t, strcmp(name, ".") == 0 ? "" : name);
+	}
+}
+
+/* Returns whether there was so much that more may be left. */
+static bool read_events(struct teller *t)
+{
+	static _Alignas(struct fanotify_event_metadata) char buffer[EVENTS_BYTES];
+	ssize_t left = read(t->events, buffer, sizeof(buffer));
+
+	if (left < 0 && errno != EAGAIN && errno != EINTR)
+		fatal("read what changes");
+	if (left <= 0)
+		return false;
+	const bool much = left > EVENTS_BYTES / 2;
+	const struct fanotify_event_metadata *event = (const void *)buffer;
+	for (; FAN_EVENT_OK(event, left); event = FAN_EVENT_NEXT(event, left)) {
+		if (event->vers != FANOTIFY_METADATA_VERSION)
+			fatalx("the kernel tells of changes in form %u, expected %u", event->vers,
+			       FANOTIFY_METADATA_VERSION);
+		take(t, event);
+	}
+	return much;
+}
+
+static void watch(struct teller *t)
+{
+	t->events = (int)syscall(SYS_fanotify_init,
+				 FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_UNLIMITED_QUEUE |
+					 FAN_CLOEXEC | FAN_NONBLOCK,
+				 O_RDONLY);
+	if (t->events < 0 ||
+	    syscall(SYS_fanotify_mark, t->events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM,
+		    (uint64_t)(OF_NAMES | OF_FILES | FAN_ONDIR), AT_FDCWD, t->directory) < 0)
+		fatal("watch %s", t->directory);
+}
+
+/* As the file server has it: a node, from a port that only root gets. */
+static bool may_hear(const struct teller *t, const struct sockaddr_in *from)
+{
+	const struct cluster *cluster = t->context.cluster;
+
+	for (size_t i = 0; i < cluster->node_count; i++)
+		if (cluster->node[i].address.address.s_addr == from->sin_addr.s_addr)
+			return ntohs(from->sin_port) < IPPORT_RESERVED;
+	return false;
+}
+
+static void welcome(struct teller *t)
+{
+	struct sockaddr_in from = {0};
+	socklen_t bytes = sizeof(from);
+	const struct timeval patience = {.tv_sec = PATIENCE_S};
+	const int fd = accept4(t->listener, (struct sockaddr *)&from, &bytes, SOCK_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	for (size_t i = 0; may_hear(t, &from) && i < CLIENTS_MAX; i++) {
+		if (t->client[i] >= 0)
+			continue;
+		if (t->events < 0)
+			watch(t);
+		t->client[i] = fd;
+		if (loop_now_ms() < t->backlog_until_ms)
+			send_to(&t->client[i], t->backlog, t->backlog_bytes);
+		send_to(&t->client[i], "", 1);
+		return;
+	}
+	close(fd);
+}
+
+static void listen_here(struct teller *t)
+{
+	const struct sockaddr_in here = {.sin_family = AF_INET,
+					 .sin_addr = t->context.self->address.address,
+					 .sin_port = htons(CHANGES_PORT)};
+	const int on = 1;
+
+	t->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (t->listener < 0 ||
+	    setsockopt(t->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
+	    bind(t->listener, (const struct sockaddr *)&here, sizeof(here)) < 0 ||
+	    listen(t->listener, CLIENTS_MAX) < 0)
+		fatal("listen at port %d", CHANGES_PORT);
+}
+
+static bool somebody_hears(const struct teller *t)
+{
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		if (t->client[i] >= 0)
+			return true;
+	return false;
+}
+
+/* Returns how long it is until the next one; -1: there will be none. */
+static int beat(struct teller *t)
+{
+	const uint64_t now_ms = loop_now_ms();
+
+	if (now_ms >= t->beat_ms) {
+		for (size_t i = 0; i < CLIENTS_MAX; i++)
+			send_to(&t->client[i], "", 1);
+		t->beat_ms = now_ms + CHANGES_BEAT_MS;
+	}
+	if (t->events >= 0 && !somebody_hears(t) && now_ms >= t->backlog_until_ms)
+		drop(&t->events);
+	return t->events < 0 ? -1 : (int)(t->beat_ms - now_ms);
+}
+
+static void turn(struct teller *t)
+{
+	const int timeout_ms = beat(t);
+	struct pollfd wait[2 + CLIENTS_MAX] = {{.fd = t->events, .events = POLLIN},
+					       {.fd = t->listener, .events = POLLIN}};
+
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		wait[2 + i] = (struct pollfd){.fd = t->client[i], .events = POLLIN};
+	if (poll(wait, 2 + CLIENTS_MAX, timeout_ms) <= 0)
+		return;
+	/* They say nothing: it is the end. */
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		if (wait[2 + i].revents)
+			drop(&t->client[i]);
+	if (wait[1].revents)
+		welcome(t);
+	if (!wait[0].revents)
+		return;
+	poll(NULL, 0, REST_MS);
+	for (bool more = true; more; flush(t)) {
+		t->handle_bytes = 0;
+		more = read_events(t);
+	}
+}
+
+int changes_tell(const char *directory)
+{
+	static struct teller t;
+
+	t.directory = directory;
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		t.client[i] = -1;
+	worker_load_only(&t.context, NULL);
+	t.root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (t.root < 0)
+		fatal("open %s", directory);
+	watch(&t);
+	strcpy(t.backlog, CHANGES_SINCE_START);
+	t.backlog_bytes = sizeof(CHANGES_SINCE_START);
+	t.backlog_until_ms = loop_now_ms() + BACKLOG_MS;
+	listen_here(&t);
+	worker_ready();
+	for (;;)
+		turn(&t);
+}

@@ -1,0 +1,100 @@
+#include "services/nfs/nfsd/gone.h"
+
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/base/small_file.h"
+#include "src/kernel/kernel_file.h"
+#include "src/kernel/knock.h"
+#include "src/worker/worker.h"
+
+#define INFO_BYTES 4096
+#define PORT	   2049 /* any: a kernel that lives refuses what nobody listens for */
+#define KNOCK_MS   1500 /* the first try may get lost, the second comes after a second */
+
+/* What stands behind `key` at the beginning of a line. */
+static const char *value_of(const char *info, const char *key)
+{
+	const size_t length = strlen(key);
+
+	for (const char *line = info; line != NULL; line = strchr(line, '\n')) {
+		line += *line == '\n';
+		if (strncmp(line, key, length) == 0)
+			return line + length;
+	}
+	return NULL;
+}
+
+bool gone_read(const char *info, struct gone_client *client)
+{
+	const char *address = value_of(info, "address: \"");
+	const char *silent = value_of(info, "seconds from last renew: ");
+	char text[INET_ADDRSTRLEN];
+
+	return address != NULL && silent != NULL && sscanf(address, "%15[0-9.]:", text) == 1 &&
+	       inet_pton(AF_INET, text, &client->address) == 1 &&
+	       sscanf(silent, "%9ld", &client->silent_s) == 1;
+}
+
+static bool read_client(const char *control, const char *name, struct gone_client *client)
+{
+	char path[300], info[INFO_BYTES];
+
+	snprintf(path, sizeof(path), "%s/clients/%s/info", control, name);
+	/* One that cannot be read has just gone by itself. */
+	return small_file_read(AT_FDCWD, path, info, sizeof(info)) > 0 && gone_read(info, client);
+}
+
+static const struct cluster_node *dead_node(const struct cluster *cluster, const bool *dead,
+					    struct in_addr address)
+{
+	for (size_t i = 0; i < cluster->node_count; i++)
+		if (dead[i] && cluster->node[i].address.address.s_addr == address.s_addr)
+			return &cluster->node[i];
+	return NULL;
+}
+
+/* Whether it is over: then the kernel has written down that it has nothing to claim back. */
+static bool give_up(const char *control, const char *name, const struct cluster_node *node,
+		    long silent_s)
+{
+	const long knock_s = KNOCK_MS / 1000; /* it is silent meanwhile, or answers */
+
+	if (silent_s + knock_s < GONE_SILENT_S ||
+	    !knock_is_in_vain(node->address.address, PORT, KNOCK_MS) ||
+	    kernel_file_writef("expire\n", "%s/clients/%s/ctl", control, name) < 0)
+		return false;
+	log_info("%s is dead, and was silent for %ld s: its locks are free", node->name, silent_s);
+	return true;
+}
+
+int gone_look(const char *control, const struct cluster *cluster, const bool *dead)
+{
+	char path[256];
+	struct dirent *entry;
+	struct gone_client client;
+	bool left = false;
+
+	if (memchr(dead, 1, cluster->node_count * sizeof(*dead)) == NULL)
+		return -1;
+	snprintf(path, sizeof(path), "%s/clients", control);
+	DIR *directory = opendir(path);
+	if (directory == NULL) {
+		log_warn("read %s", path);
+		return -1;
+	}
+	while ((entry = readdir(directory)) != NULL) {
+		if (entry->d_name[0] == '.' || !read_client(control, entry->d_name, &client))
+			continue;
+		const struct cluster_node *node = dead_node(cluster, dead, client.address);
+		if (node != NULL && !give_up(control, entry->d_name, node, client.silent_s))
+			left = true;
+	}
+	closedir(directory);
+	return left ? GONE_LOOK_MS : -1;
+}

@@ -1,0 +1,61 @@
+#include "services/nfs/share/moved.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/kernel/arp.h"
+#include "src/kernel/netlink.h"
+#include "src/kernel/tcp_abort.h"
+
+int moved_listen(struct in_addr own)
+{
+	struct netlink netlink;
+	struct netlink_address held;
+	int fd = -1;
+
+	if (netlink_open(&netlink, 0) < 0) {
+		log_warn("netlink socket");
+		return -1;
+	}
+	if (netlink_address_find(&netlink, own, &held) < 0) {
+		log_warn("find the interface that holds %s", inet_ntoa(own));
+	} else {
+		fd = arp_open(held.index);
+		if (fd < 0)
+			log_warn("packet socket on interface %d", held.index);
+	}
+	netlink_close(&netlink);
+	return fd;
+}
+
+bool moved_announced(int fd, struct in_addr server)
+{
+	bool announced = false;
+
+	for (;;) {
+		uint8_t bytes[128];
+		struct arp_packet packet;
+		ssize_t got = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got < 0)
+			return announced;
+		if (arp_read(bytes, (size_t)got, &packet) &&
+		    packet.sender.s_addr == server.s_addr && packet.target.s_addr == server.s_addr)
+			announced = true;
+	}
+}
+
+/* Not by /proc/net/tcp: it prints every connection, and a busy web node has thousands in TIME-WAIT. */
+unsigned moved_cut(struct in_addr server, uint16_t port)
+{
+	const int cut = tcp_abort_retransmitting(server, port);
+
+	if (cut >= 0)
+		return (unsigned)cut;
+	log_warn("end the connections to %s", inet_ntoa(server));
+	return 0;
+}

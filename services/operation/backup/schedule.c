@@ -1,0 +1,274 @@
+#include "services/operation/backup/schedule.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "services/operation/backup/digest.h"
+#include "services/operation/backup/task.h"
+#include "services/sites/database/client.h"
+#include "src/worker/text.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/kernel/meminfo.h"
+#include "src/worker/metrics.h"
+#include "src/worker/worker.h"
+
+#define LONG_JOB_MS 15000
+#define DIGEST_MS   60000
+
+/* NULL: its site has been removed. */
+static struct queue_entry *entry_of(const struct schedule *s, const struct lane *lane)
+{
+	for (size_t i = 0; i < s->queue.count; i++)
+		if (strcmp(s->queue.entry[i].job.name, lane->entry.job.name) == 0)
+			return &s->queue.entry[i];
+	return NULL;
+}
+
+/* An operator may have asked for the job again since its start. */
+static void remember(const struct schedule *s, const struct lane *lane)
+{
+	struct queue_entry *entry = entry_of(s, lane);
+
+	if (!entry)
+		return;
+	const time_t wanted = entry->record.wanted;
+	entry->record = lane->entry.record;
+	entry->record.wanted = wanted;
+}
+
+static void load(struct schedule *s, const struct cluster *cluster)
+{
+	struct queue *queue = &s->queue;
+
+	free(queue->entry);
+	queue->count = job_count(cluster);
+	queue->entry = text_allocated(calloc(queue->count + 1, sizeof(*queue->entry)));
+	queue->hour = backup_settings(cluster)->hour;
+	for (size_t i = 0; i < queue->count; i++) {
+		struct queue_entry *e = &queue->entry[i];
+		e->job = job_at(cluster, i);
+		record_read(cluster, e->job.name, &e->record);
+		if (e->record.known)
+			continue;
+		e->record.known = time(NULL);
+		s->unrecorded |= !record_write(cluster, e->job.name, &e->record);
+	}
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid)
+			remember(s, &s->lane[i]);
+	s->is_loaded = true;
+	s->digest_ms = 0;
+}
+
+static void start(struct schedule *s, const struct cluster *cluster, struct lane *lane,
+		  const struct queue_entry *entry)
+{
+	const bool wanted = record_is_wanted(&entry->record);
+	const bool is_new = !s->queue.entry[0].record.good;
+	struct record interrupted = entry->record;
+	int messages[2];
+
+	if (pipe2(messages, O_CLOEXEC | O_NONBLOCK) < 0)
+		fatal("make a pipe");
+	/* A job that ends this service, as by its need of memory, must let the others go first. */
+	interrupted.failed = time(NULL);
+	if (!interrupted.failures++)
+		snprintf(interrupted.reason, sizeof(interrupted.reason), "running, or interrupted");
+	record_write(cluster, entry->job.name, &interrupted);
+	*lane = (struct lane){.entry = *entry,
+			      .begun = MAX(time(NULL), wanted ? entry->record.wanted : 0),
+			      .started_ms = loop_now_ms(),
+			      .digest = s->digest,
+			      .messages = messages[0]};
+	lane->pid = task_fork();
+	if (lane->pid == 0) {
+		dup2(messages[1], STDERR_FILENO);
+		exit(job_run(cluster, &entry->job, is_new || wanted));
+	}
+	close(messages[1]);
+}
+
+static void end(struct lane *lane)
+{
+	task_kill(lane->pid);
+	close(lane->messages);
+	job_clean(&lane->entry.job);
+	lane->pid = 0;
+}
+
+/* That is no failure. The record comes first: once the job is dead, a purge may remove it. */
+static void postpone(const struct cluster *cluster, struct lane *lane)
+{
+	log_info("%s: postponed", lane->entry.job.name);
+	record_write(cluster, lane->entry.job.name, &lane->entry.record);
+	end(lane);
+}
+
+static void finish(struct schedule *s, const struct cluster *cluster, struct lane *lane, int status)
+{
+	const struct job *job = &lane->entry.job;
+	struct record *record = &lane->entry.record;
+	const time_t took_s = (time_t)(loop_now_ms() - lane->started_ms) / 1000;
+	const bool warns = WIFEXITED(status) && WEXITSTATUS(status) == JOB_WARNS;
+	char said[sizeof(record->reason)];
+
+	client_read_messages(lane->messages, said, sizeof(said));
+	end(lane);
+	if (!WIFEXITED(status))
+		snprintf(said, sizeof(said), "it was stopped after %ld s", took_s);
+	text_format(record->reason, sizeof(record->reason), "%s%s", warns ? JOB_WARNING : "", said);
+	record->begun = lane->begun;
+	if (status == 0 || warns) {
+		record->good = lane->begun;
+		record->took_s = took_s;
+		record->failures = 0;
+	} else {
+		record->failed = time(NULL);
+		record->failures++;
+	}
+	if (job->kind == JOB_SAVES_SETTINGS)
+		s->saved_digest = lane->digest;
+	log_info("%s: %s%s after %ld s. %s", job_title(job),
+		 job->kind == JOB_PROVES ? "proof " : "", record->failures ? "failed" : "done",
+		 took_s, record->reason);
+	remember(s, lane);
+	s->unrecorded = !record_write(cluster, job->name, record);
+}
+
+/* Returns whether the job has ended. */
+static bool collect(struct schedule *s, const struct cluster *cluster, struct lane *lane)
+{
+	const uint64_t end_ms = lane->started_ms + (uint64_t)queue_limit_s(&lane->entry) * 1000;
+	int status = -1;
+
+	if (waitpid(lane->pid, &status, WNOHANG) != 0 || loop_now_ms() >= end_ms)
+		finish(s, cluster, lane, status);
+	else if (task_is_claimed(lane->entry.job.subject) || !entry_of(s, lane))
+		postpone(cluster, lane);
+	return !lane->pid;
+}
+
+static bool has_memory(const struct cluster *cluster)
+{
+	uint64_t total = 0, available = 0;
+
+	return meminfo_read("/proc/meminfo", &total, &available) &&
+	       available >= backup_memory(cluster);
+}
+
+/*
+ * A free lane, or one whose job must give way. NULL: this job must wait. Repeated tries get only one
+ * lane, so sites that always fail cannot fill both.
+ */
+static struct lane *lane_for(struct schedule *s, const struct queue_entry *entry, bool is_roomy)
+{
+	const enum queue_rank rank = queue_rank(entry);
+	struct lane *unused = NULL, *lowest = NULL;
+
+	for (struct lane *lane = s->lane; lane < s->lane + SCHEDULE_LANES; lane++) {
+		const enum queue_rank other = queue_rank(&lane->entry);
+		if (!lane->pid)
+			unused = lane;
+		else if (strcmp(lane->entry.job.subject, entry->job.subject) == 0)
+			return other == QUEUE_UPKEEP && rank > other ? lane : NULL;
+		else if (rank == QUEUE_UPKEEP || (rank == QUEUE_RETRY && other == rank))
+			return NULL;
+		else if (!lowest || other < queue_rank(&lowest->entry))
+			lowest = lane;
+	}
+	if (!lowest || (unused && is_roomy))
+		return unused;
+	return queue_rank(&lowest->entry) < rank ? lowest : NULL;
+}
+
+static bool start_next(struct schedule *s, const struct cluster *cluster)
+{
+	const bool is_roomy = schedule_running(s) && has_memory(cluster);
+
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid && loop_now_ms() - s->lane[i].started_ms < LONG_JOB_MS)
+			return false;
+	for (size_t i = 0; i < s->queue.count; i++) {
+		struct queue_entry *e = &s->queue.entry[i];
+		const struct cluster_share *site = cluster_find_share(cluster, e->job.subject);
+		/* A rebuild has many empty sites, and each would cost a round of the loop below. */
+		e->blocked = !lane_for(s, e, is_roomy) || (site && site->suspended == SITE_EMPTY);
+	}
+	for (struct queue_entry *e = NULL; (e = queue_next(&s->queue, time(NULL)));
+	     e->blocked = true) {
+		struct lane *lane = lane_for(s, e, is_roomy);
+		if (!lane || task_is_claimed(e->job.subject) || !job_is_possible(cluster, &e->job))
+			continue;
+		if (lane->pid) {
+			postpone(cluster, lane);
+			return true; /* its processes keep their lock for another moment */
+		}
+		const int lock = task_lock(e->job.subject, false);
+		if (lock < 0)
+			continue;
+		start(s, cluster, lane, e);
+		close(lock);
+		return true;
+	}
+	return false;
+}
+
+bool schedule_step(struct schedule *s, const struct cluster *cluster)
+{
+	if (time(NULL) < CLOCK_SET_S)
+		return false;
+	bool changed = unlink(SCHEDULE_CHANGED) == 0 || !s->is_loaded;
+	if (changed)
+		load(s, cluster);
+	if (s->queue.count && loop_now_ms() >= s->digest_ms) {
+		s->digest = digest_of_settings();
+		s->digest_ms = loop_now_ms() + DIGEST_MS;
+	}
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		changed |= s->lane[i].pid && collect(s, cluster, &s->lane[i]);
+	s->queue.settings_changed = s->digest != s->saved_digest;
+	return start_next(s, cluster) || changed;
+}
+
+void schedule_report(const struct schedule *s, const struct cluster *cluster, FILE *alarm)
+{
+	FILE *published = metrics_begin();
+
+	for (size_t i = 0; i < s->queue.count; i++) {
+		const struct queue_entry *e = &s->queue.entry[i];
+		if (e->job.kind != JOB_SAVES_SITE)
+			continue;
+		metrics_put_site("backup_timestamp_seconds", e->job.name, (uint64_t)e->record.good);
+		fprintf(published, "# %s %ld\n", e->job.name, e->record.good);
+	}
+	metrics_publish();
+	queue_print_alarms(&s->queue, time(NULL), alarm);
+	if (s->unrecorded)
+		fputs("; the results cannot be written to the disk", alarm);
+	if (time(NULL) < CLOCK_SET_S && job_count(cluster))
+		fputs("; the clock is not set", alarm);
+}
+
+const struct job *schedule_running(const struct schedule *s)
+{
+	const struct lane *oldest = NULL;
+
+	for (const struct lane *lane = s->lane; lane < s->lane + SCHEDULE_LANES; lane++)
+		if (lane->pid && (!oldest || lane->started_ms < oldest->started_ms))
+			oldest = lane;
+	return oldest ? &oldest->entry.job : NULL;
+}
+
+void schedule_stop(struct schedule *s)
+{
+	for (size_t i = 0; i < SCHEDULE_LANES; i++)
+		if (s->lane[i].pid)
+			end(&s->lane[i]);
+	s->is_loaded = false;
+	s->saved_digest = 0;
+}

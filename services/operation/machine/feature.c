@@ -1,0 +1,33 @@
+#include "services/operation/machine/feature.h"
+
+#include "src/cli/commands.h"
+#include "src/cli/verbs.h"
+
+static const struct verb verbs[] = {
+	{"node", cmd_client, "add ROLE MACHINE --images=DIR [--yes]", "add a php or web node"},
+	{"node", cmd_client, "replace NODE MACHINE --images=DIR [--yes]",
+	 "put a new machine in a dead node's place"},
+	{"node", cmd_client, "remove NODE [--pause=SECONDS] [--yes]", "remove a php or web node"},
+	{"machine", cmd_machine, "", "show this machine's disks and images"},
+	{"machine", cmd_machine, "write SLOT DIGEST", "write an image from standard input"},
+	{"machine", cmd_machine, "try SLOT SECONDS", "boot that image once, at the next reboot"},
+	{"machine", cmd_machine, "keep SLOT", "make the running image permanent"},
+	{"machine", cmd_machine, "secrets [-]", "print or replace the secrets in node.conf"},
+	{"machine", cmd_machine, "install DISK DIGEST", "write the boot partitions of a new node"},
+	{"machine", cmd_machine, "erase DISK", "make the data partition of a new node"},
+	{"machine", cmd_machine, "join NAME", "store the settings of a new node"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"save-settings", save_settings_worker},
+	{"take-over", take_over_worker},
+	{0},
+};
+
+static const struct worker hooks[] = {
+	{"boot-from-disk", boot_from_disk},
+	{0},
+};
+
+const struct feature machine_feature = {.verbs = verbs, .workers = workers, .hooks = hooks};

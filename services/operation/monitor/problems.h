@@ -1,0 +1,34 @@
+/* What needs a person, by a collector's view and reports. Pure. */
+#ifndef SUPERVISOR_SERVICES_MONITOR_PROBLEMS_H
+#define SUPERVISOR_SERVICES_MONITOR_PROBLEMS_H
+
+#include "services/operation/monitor/report.h"
+
+#define PROBLEM_TITLE_BYTES 128
+#define PROBLEM_TEXT_BYTES  500
+
+struct problem {
+	/* The same on all nodes for as long as it lasts. Made of checked names only. */
+	char title[PROBLEM_TITLE_BYTES];
+	char text[PROBLEM_TEXT_BYTES]; /* printable; it may quote a site */
+	uint32_t after_s;	       /* it is worth a message when it has lasted so long */
+	uint32_t calm_s;	       /* it is over when it has been absent for so long */
+	bool reported;		       /* it is from another node's report */
+};
+
+struct problem_search {
+	const struct cluster *cluster;
+	const struct view *view;
+	const struct report *report;
+	/* A title may come several times, from several nodes. */
+	void (*found)(void *owner, const struct problem *problem);
+	/* Optional. A data node that was lost stays a problem until its disk is up to date. */
+	bool (*is_open)(void *owner, const char *title);
+	void *owner;
+};
+
+void problems_find(const struct problem_search *search);
+/* Whether a data node says that both disks are up to date, and none says otherwise. */
+bool problems_replicated(const struct view *view, const struct report *report);
+
+#endif

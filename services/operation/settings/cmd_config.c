@@ -1,0 +1,90 @@
+/* supervisor config [FILE]: prints a cluster file. With --json, also what a client needs of it. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "services/node/network/feature.h"
+#include "services/operation/operator/feature.h"
+#include "services/operation/settings/copy.h"
+#include "src/clusterfile/current.h"
+#include "services/operation/settings/feature.h"
+#include "services/node/vm/feature.h"
+#include "src/base/buffer.h"
+#include "src/base/json.h"
+#include "src/cli/client.h"
+
+static void print_host_warnings(const struct cluster *cluster, bool *first)
+{
+	static struct config_report warnings;
+
+	vm_feature.warn(cluster, &warnings);
+	json_open(first, "host_warnings", '[');
+	for (size_t i = 0; i < warnings.count && i < CONFIG_FINDINGS_MAX; i++)
+		json_string(first, NULL, warnings.finding[i]);
+	json_close(first, ']');
+}
+
+static void print_json(const struct cluster *cluster, const char *text)
+{
+	const struct operator_settings *settings = operator_settings(cluster);
+	bool first = true;
+
+	json_open(&first, NULL, '{');
+	json_string(&first, "cluster", cluster->name);
+	json_number(&first, "operator_port", settings->keys ? settings->port : 0);
+	json_number(&first, "health_port", network_settings(cluster)->health_port);
+	json_open(&first, "nodes", '[');
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cluster_node *node = &cluster->node[i];
+		json_open(&first, NULL, '{');
+		json_string(&first, "name", node->name);
+		json_string(&first, "role", node->role);
+		json_string(&first, "address", inet_ntoa(node->address.address));
+		if (node->endpoint.s_addr)
+			json_string(&first, "endpoint", inet_ntoa(node->endpoint));
+		if (vm_host(cluster, node))
+			json_string(&first, "host", vm_host(cluster, node));
+		json_bool(&first, "votes", node->voter);
+		json_bool(&first, "operates", node->operates);
+		json_close(&first, '}');
+	}
+	json_close(&first, ']');
+	print_host_warnings(cluster, &first);
+	json_string(&first, "text", text);
+	json_close(&first, '}');
+}
+
+static const char *copy_for_caller(const struct cluster *cluster, const char *text)
+{
+	static struct buffer copy;
+	const struct difference_text file = {text, strlen(text)};
+
+	if (operator_is_admin(cluster))
+		copy_print(buffer_begin(&copy), file);
+	else
+		copy_print_redacted(buffer_begin(&copy), file);
+	buffer_end(&copy);
+	return copy.text;
+}
+
+int cmd_config(int argc, char **argv)
+{
+	static struct arena arena;
+	struct client_options options;
+
+	if (client_options(argc, argv, 0, 1, &options) < 0)
+		return EXIT_USAGE;
+	const char *path =
+		options.arguments ? options.argument[0] : current_path(&arena, options.run_dir);
+	const char *text = current_read(&arena, path);
+	const struct cluster *cluster = current_parse(&arena, path, text);
+	if (!cluster)
+		return EXIT_NO;
+	if (options.arguments == 0)
+		text = copy_for_caller(cluster, text);
+	if (options.json)
+		print_json(cluster, text);
+	else
+		fputs(text, stdout);
+	return EXIT_FINE;
+}

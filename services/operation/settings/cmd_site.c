@@ -1,0 +1,206 @@
+/* supervisor site list | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "services/sites/database/feature.h"
+#include "services/operation/settings/cmd_apply.h"
+#include "src/clusterfile/current.h"
+#include "services/operation/settings/feature.h"
+#include "services/operation/settings/site_edit.h"
+#include "src/base/json.h"
+#include "src/base/log.h"
+#include "src/cli/client.h"
+#include "services/operation/settings/cmd_site.h"
+#include "services/web/lighttpd/site.h"
+#include "src/syntax/host.h"
+
+#define DATA "/data"
+
+/*
+ * A user that no site has. Removed sites keep theirs, because they keep their files; one that is
+ * added again gets it back.
+ * 0 after a message.
+ */
+static uint32_t choose_user(const struct cluster *cluster, const char *name)
+{
+	static bool taken[SITE_USER_MAX + 1];
+	DIR *data = opendir(DATA);
+	uint32_t user = SITE_USER_MIN + 1, former = 0;
+	struct stat st;
+
+	if (!data) {
+		log_warn("read " DATA);
+		return 0;
+	}
+	for (const struct dirent *entry = NULL; (entry = readdir(data));) {
+		if (fstatat(dirfd(data), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+		    st.st_uid > SITE_USER_MAX)
+			continue;
+		if (strcmp(entry->d_name, name) == 0) {
+			log_warnx("warning: %s existed before, and gets its old files back", name);
+			former = st.st_uid;
+		} else {
+			taken[st.st_uid] = true;
+		}
+	}
+	closedir(data);
+	for (size_t i = 0; i < cluster->share_count; i++)
+		taken[cluster->share[i].user] = true;
+	if (former >= SITE_USER_MIN && !taken[former])
+		return former;
+	while (user <= SITE_USER_MAX && taken[user])
+		user++;
+	if (user <= SITE_USER_MAX)
+		return user;
+	log_warnx("found no free user up to %d: `site purge` frees the user of a removed site",
+		  SITE_USER_MAX);
+	return 0;
+}
+
+static bool name_of(const char *host, char name[NAME_BYTES])
+{
+	if (site_name(host, name))
+		return true;
+	log_warnx("found \"%s\", expected a host name such as example.org", host);
+	return false;
+}
+
+const char *cmd_site_add(struct arena *arena, const struct cluster *cluster, const char *text,
+			 struct new_site *site)
+{
+	static char name[NAME_BYTES];
+
+	if (!cluster || !name_of(site->host, name))
+		return NULL;
+	if (cluster_find_share(cluster, name)) {
+		log_warnx("the site %s exists already", site->host);
+		return NULL;
+	}
+	site->name = name;
+	site->user = choose_user(cluster, name);
+	return site->user ? site_edit_add(arena, text, cluster, site) : NULL;
+}
+
+static const char *add_site(struct arena *arena, const struct client_options *options,
+			    const char *text)
+{
+	struct new_site site = {.host = options->argument[1],
+				.setting = options->argument + 2,
+				.settings = (size_t)options->arguments - 2};
+
+	return cmd_site_add(arena, current_parse(arena, "cluster.conf", text), text, &site);
+}
+
+/* The short name stays, so nothing moves. The old host names stay too, so no link breaks. */
+static const char *rename_site(struct arena *arena, const struct client_options *options,
+			       const char *text)
+{
+	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
+	const struct cluster_share *site =
+		cluster ? cluster_find_share(cluster, options->argument[1]) : NULL;
+	char name[NAME_BYTES], host[HOST_BYTES];
+	struct words old = {0};
+
+	if (!site)
+		log_warnx("there is no site %s; `supervisor site list` shows them",
+			  options->argument[1]);
+	if (!site || !name_of(options->argument[2], name) || !site_names(arena, site, &old))
+		return NULL;
+	if (!host_normalize(options->argument[2], host))
+		memcpy(host, name, NAME_BYTES);
+	const char *lines = strcmp(name, site->name) == 0
+				    ? ""
+				    : arena_printf(arena, "short-name = %s\n", site->name);
+	for (size_t i = 0; lines && i < old.count; i++)
+		if (strcmp(old.word[i], host) != 0)
+			lines = arena_printf(arena, "%snames = %s\n", lines, old.word[i]);
+	return lines ? site_edit_change(arena, text, site->section, host, "short-name names", lines)
+		     : NULL;
+}
+
+static const char *remove_site(struct arena *arena, const struct client_options *options,
+			       const char *text)
+{
+	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
+	const char *name = options->argument[1];
+
+	if (!cluster)
+		return NULL;
+	if (cluster->share_count > 1 && strcmp(cluster->share[0].name, name) == 0)
+		log_warnx("warning: %s becomes the first site, and gets the requests for unknown "
+			  "host names",
+			  cluster->share[1].host);
+	const struct cluster_share *site = cluster_find_share(cluster, name);
+	return site_edit_remove(arena, text, site ? site->section : name);
+}
+
+static void print_json(const struct cluster *cluster)
+{
+	struct statvfs disk;
+	struct stat data, root;
+	bool first = true;
+
+	json_open(&first, NULL, '{');
+	json_open(&first, "sites", '[');
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *site = &cluster->share[i];
+		json_open(&first, NULL, '{');
+		json_string(&first, "site", site->name);
+		json_string(&first, "host", site->host);
+		json_number(&first, "user", site->user);
+		json_string(&first, "address", site->address->name);
+		json_bool(&first, "database", database_site(site)->enabled);
+		json_close(&first, '}');
+	}
+	json_close(&first, ']');
+	const bool mounted =
+		stat(DATA, &data) == 0 && stat("/", &root) == 0 && data.st_dev != root.st_dev;
+	if (!mounted || statvfs(DATA, &disk) < 0)
+		disk = (struct statvfs){0};
+	json_number(&first, "disk_bytes", (int64_t)(disk.f_blocks * disk.f_frsize));
+	json_number(&first, "free_bytes", (int64_t)(disk.f_bavail * disk.f_frsize));
+	json_close(&first, '}');
+}
+
+static int list_sites(const struct client_options *options)
+{
+	static struct arena arena;
+	const struct cluster *cluster = current_cluster(&arena, options->run_dir);
+
+	if (!cluster)
+		return EXIT_NO;
+	if (options->json) {
+		print_json(cluster);
+		return EXIT_FINE;
+	}
+	printf("%-40s %5s  %-12s %s\n", "SITE", "USER", "ADDRESS", "DATABASE");
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *site = &cluster->share[i];
+		printf("%-40s %5u  %-12s %s\n", site->host, site->user, site->address->name,
+		       database_site(site)->enabled ? "yes" : "no");
+	}
+	return EXIT_FINE;
+}
+
+int cmd_site(int argc, char **argv)
+{
+	struct client_options options;
+
+	if (client_options(argc, argv, 1, CLIENT_ARGUMENTS_MAX, &options) < 0)
+		return EXIT_USAGE;
+	const char *action = options.argument[0];
+	if (strcmp(action, "list") == 0 && options.arguments == 1)
+		return list_sites(&options);
+	if (strcmp(action, "add") == 0 && options.arguments >= 2)
+		return apply_edit(&options, add_site);
+	if (strcmp(action, "remove") == 0 && options.arguments == 2)
+		return apply_edit(&options, remove_site);
+	if (strcmp(action, "rename") == 0 && options.arguments == 3)
+		return apply_edit(&options, rename_site);
+	return usage_error(argv[0], "expected one of these forms");
+}

@@ -1,0 +1,201 @@
+#include "services/operation/settings/site_edit.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "src/base/log.h"
+#include "src/syntax/lines.h"
+
+static const char *allocated(const char *text)
+{
+	if (!text)
+		fatal("edit the cluster file");
+	return text;
+}
+
+static size_t key_length(const char *setting)
+{
+	return strspn(setting, ALPHANUMERIC "-_");
+}
+
+/* NULL: the setting is not exactly one line of a section. */
+static const char *value_of(const char *setting)
+{
+	const char *value = setting + key_length(setting);
+
+	value += strspn(value, " ");
+	if (key_length(setting) == 0 || *value++ != '=' || strpbrk(value, "\r\n"))
+		return NULL;
+	value += strspn(value, " ");
+	const char *backslash = strrchr(value, '\\');
+	return *value && (!backslash || backslash[1 + strspn(backslash + 1, " \t")]) ? value : NULL;
+}
+
+static bool is_given(const struct new_site *site, const char *key)
+{
+	for (size_t i = 0; i < site->settings; i++)
+		if (key_length(site->setting[i]) == strlen(key) &&
+		    strncasecmp(site->setting[i], key, strlen(key)) == 0)
+			return true;
+	return false;
+}
+
+/* The file server's address with the fewest sites; NULL: there is none. */
+static const struct cluster_address *least_used_address(const struct cluster *cluster)
+{
+	const struct cluster_address *best = NULL;
+	size_t fewest = SIZE_MAX;
+
+	for (size_t i = 0; i < cluster->address_count; i++) {
+		const struct cluster_address *address = &cluster->address[i];
+		size_t sites = 0;
+		for (size_t k = 0; k < cluster->share_count; k++)
+			sites += cluster->share[k].address == address;
+		if (strcmp(address->role, "data") == 0 && !address->database && sites < fewest) {
+			best = address;
+			fewest = sites;
+		}
+	}
+	return best;
+}
+
+static bool is_port_taken(const struct cluster *cluster, uint16_t port)
+{
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (cluster->share[i].port == port)
+			return true;
+	return port == cluster->gossip_port;
+}
+
+const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,
+			  const struct new_site *site)
+{
+	const struct cluster_address *address = least_used_address(cluster);
+	const char *section = allocated(arena_printf(arena, "\n[site %s]\n", site->host));
+	const uint16_t usual = cluster->ports_by_user ? site_port_of_user(site->user)
+						      : cluster_share_port(site->name);
+	uint16_t port = usual;
+
+	if (address && !is_given(site, "address"))
+		section =
+			allocated(arena_printf(arena, "%saddress = %s\n", section, address->name));
+	if (!is_given(site, "user"))
+		section = allocated(arena_printf(arena, "%suser = %u\n", section, site->user));
+	while (is_port_taken(cluster, port))
+		port++;
+	if (port != usual && !is_given(site, "port"))
+		section = allocated(arena_printf(arena, "%sport = %u\n", section, port));
+	for (size_t i = 0; i < site->settings; i++) {
+		const char *setting = site->setting[i], *value = value_of(setting);
+		if (!value) {
+			log_warnx("found \"%s\", expected KEY=VALUE on one line", setting);
+			return NULL;
+		}
+		section = allocated(arena_printf(arena, "%s%.*s = %s\n", section,
+						 (int)key_length(setting), setting, value));
+	}
+	return allocated(arena_printf(arena, "%s%s", text, section));
+}
+
+static bool is_section_of(const struct line *line, const char *name)
+{
+	char found[NAME_BYTES];
+
+	return line->kind == LINE_SECTION &&
+	       (strcmp(line->key, "site") == 0 || strcmp(line->key, "share") == 0) &&
+	       site_name(line->value, found) && strcmp(found, name) == 0;
+}
+
+/* A cluster file in parts. */
+struct section {
+	const char *before, *header, *keys, *after;
+};
+
+static size_t line_start(const struct lines *lines, int number)
+{
+	size_t at = 0;
+
+	while (number > 1)
+		number -= lines->text[at++] == '\n';
+	return at;
+}
+
+/* The text from *at to `end`, where *at is afterwards. */
+static const char *take(const struct lines *lines, size_t *at, size_t end)
+{
+	const size_t start = *at;
+
+	*at = end < lines->size ? end : lines->size;
+	return allocated(arena_strndup(lines->arena, lines->text + start, *at - start));
+}
+
+static bool is_listed(const char *list, const char *key)
+{
+	for (const char *at = list; (at = strstr(at, key)); at++)
+		if ((at == list || at[-1] == ' ') && strcspn(at, " ") == strlen(key))
+			return true;
+	return false;
+}
+
+static bool split(struct arena *arena, const char *text, const char *name, const char *dropped,
+		  struct section *section)
+{
+	static struct config_report ignored;
+	struct lines lines;
+	struct line line;
+	bool found = false;
+	size_t at = 0;
+
+	if (lines_init(&lines, arena, &ignored, "cluster.conf", text, strlen(text)))
+		while (!found && lines_next(&lines, &line))
+			found = is_section_of(&line, name);
+	if (!found) {
+		log_warnx("there is no site %s; `supervisor site list` shows them", name);
+		return false;
+	}
+	section->before = take(&lines, &at, line_start(&lines, line.number));
+	section->header = take(&lines, &at, lines.at);
+	section->keys = "";
+	while (lines_next(&lines, &line) && line.kind == LINE_PAIR) {
+		const char *comments = take(&lines, &at, line_start(&lines, line.number));
+		const char *pair = take(&lines, &at, lines.at);
+		const bool kept = !is_listed(dropped, line.key);
+		section->keys = allocated(
+			arena_printf(arena, "%s%s%s%s", section->keys, comments, kept ? pair : "",
+				     kept && lines.text[at - 1] != '\n' ? "\n" : ""));
+	}
+	section->after = take(&lines, &at, lines.size);
+	return true;
+}
+
+const char *site_edit_remove(struct arena *arena, const char *text, const char *name)
+{
+	struct section s;
+
+	if (!split(arena, text, name, "", &s))
+		return NULL;
+	const int length = (int)strlen(s.before);
+	const bool empty_line = length > 1 && s.before[length - 2] == '\n';
+	return allocated(arena_printf(arena, "%.*s%s", length - empty_line, s.before, s.after));
+}
+
+const char *site_edit_keys(struct arena *arena, const char *text, const char *name,
+			   const char *dropped)
+{
+	struct section s;
+
+	return split(arena, text, name, dropped, &s) ? s.keys : NULL;
+}
+
+const char *site_edit_change(struct arena *arena, const char *text, const char *name,
+			     const char *host, const char *dropped, const char *added)
+{
+	struct section s;
+
+	if (!split(arena, text, name, dropped, &s))
+		return NULL;
+	if (host)
+		s.header = allocated(arena_printf(arena, "[site %s]\n", host));
+	return allocated(
+		arena_printf(arena, "%s%s%s%s%s", s.before, s.header, s.keys, added, s.after));
+}

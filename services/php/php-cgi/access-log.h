@@ -1,0 +1,47 @@
+/* One site's access log: see access-log.c. */
+#ifndef SUPERVISOR_SERVICES_PHP_CGI_ACCESS_LOG_H
+#define SUPERVISOR_SERVICES_PHP_CGI_ACCESS_LOG_H
+
+#include <netinet/in.h>
+#include <sys/types.h>
+
+#include "services/php/php-cgi/traffic.h"
+
+#define ADDRESSES_MAX 128
+
+struct access_log {
+	const char *path, *site, *root, *script;
+	int fd;
+	uint16_t port;
+	struct in_addr address[ADDRESSES_MAX];
+	size_t addresses;
+	size_t first; /* to be asked, modulo their number */
+	uint32_t every_ms;
+	off_t shown; /* our own log has the lines up to here */
+	struct traffic traffic;
+	const char *alarm;
+};
+
+/* Whole lines of the file. */
+struct portion {
+	const char *lines;
+	size_t bytes;
+	off_t end;
+	bool full; /* no more would go with them */
+};
+
+/*
+ * Reads [--every=SECONDS], `count` words of which the third is the script, and the addresses. Returns
+ * those words; NULL: something is wrong.
+ */
+char **access_log_arguments(struct access_log *log, int argc, char **argv, int count);
+/* Keeps both texts. False after a message. */
+bool access_log_open(struct access_log *log, const char *path, const char *root);
+/* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
+struct portion access_log_look(struct access_log *log);
+/* Until PHP takes no more. */
+void access_log_pass_on_shown(const struct access_log *log);
+/* Valid until the next call; NULL: all is well. */
+const char *access_log_alarm(const struct access_log *log);
+
+#endif

@@ -1,0 +1,109 @@
+/* Worker `@command DIRECTORY PHP [OPTION…]`: PHP and its options stand for a client's first word. */
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <string.h>
+
+#include "services/php/php-cgi/feature.h"
+#include "services/php/php-cgi/task_ini.h"
+#include "services/node/ssh/command.h"
+#include "services/node/ssh/handover.h"
+#include "src/base/log.h"
+#include "src/base/socket.h"
+#include "src/base/subprocess.h"
+#include "src/syntax/values.h"
+#include "src/worker/clients.h"
+
+#define CLIENTS_MAX 8
+#define LOOK_MS	    500 /* SIGCHLD usually ends the wait sooner */
+
+static int refuse(const struct handover *client, const char *reason)
+{
+	dprintf(client->standard[2], "php: %s\n", reason);
+	return 1;
+}
+
+/* sshd does not end a command whose client has left. It only closes the command's pipes. */
+static int wait_for_end(pid_t pid, int connection, const struct handover *client)
+{
+	struct pollfd left[] = {{.fd = connection}, {.fd = client->standard[2]}};
+	int status = 0;
+
+	while (waitpid(pid, &status, WNOHANG) == 0)
+		if (poll(left, 2, LOOK_MS) > 0)
+			return 128 + SIGKILL; /* PHP is tied to this process */
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+/* `database dump|load`. It is found by its name, because that feature includes this one. */
+static pid_t start_database(char **word, size_t count, const struct handover *client)
+{
+	const pid_t pid = subprocess_fork(SUBPROCESS_TIED | SUBPROCESS_UNBLOCK);
+
+	if (pid != 0)
+		return pid;
+	for (int fd = 0; fd < 3; fd++)
+		dup2(client->standard[fd], fd);
+	signal(SIGCHLD, SIG_DFL);
+	log_init("database");
+	_exit(feature_worker("site-database")->run((int)count, word));
+}
+
+static int run(char *const *php, int connection, struct handover *client)
+{
+	static struct arena arena;
+	struct words argument = {0};
+	char *word[COMMAND_WORDS + 1];
+	const size_t count = command_split(client->command, word);
+	bool good = count > 0;
+
+	for (; good && *php; php++)
+		good = words_add(&arena, &argument, *php);
+	for (size_t i = 1; good && i < count; i++)
+		good = words_add(&arena, &argument, word[i]);
+	if (!good)
+		return refuse(client, "too many arguments");
+	/* Further arguments may be passwords. */
+	const char *script = count > 1 ? word[1] : ""; /* or an option, whose value can be secret */
+	log_info("%s: %.20s %.*s", client->address, word[0], (int)MIN(strcspn(script, "="), 100),
+		 script);
+	const pid_t pid = strcmp(word[0], "database") == 0
+				  ? start_database(word, count, client)
+				  : subprocess_start(&(struct subprocess){
+					    .argv = argument.word,
+					    .input = client->standard[0],
+					    .output = client->standard[1],
+					    .errors = client->standard[2],
+					    .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK});
+	return pid < 0 ? refuse(client, "the site has too many processes")
+		       : wait_for_end(pid, connection, client);
+}
+
+static int serve(void *php, int fd, size_t others)
+{
+	static struct handover client;
+
+	if (!handover_receive(fd, &client))
+		return 1;
+	const int code = client.forced[0]	 ? refuse(&client, "this key may only fetch files")
+			 : others >= CLIENTS_MAX ? refuse(&client, "too many commands at once")
+						 : run(php, fd, &client);
+	log_info("%s: ended with exit code %d", client.address, code);
+	return !socket_send_all(fd, &(uint8_t){(uint8_t)code}, 1);
+}
+
+int command_worker(int argc, char **argv)
+{
+	if (argc < 3) {
+		log_warnx("expected DIRECTORY PHP [OPTION…]");
+		return 2;
+	}
+	if (chdir(argv[1]) < 0)
+		fatal("change to %s", argv[1]);
+	if (task_ini_create(argv + 2) < 0)
+		fatal("write the site's PHP settings");
+	clients_serve(serve, argv + 2);
+}

@@ -1,0 +1,11 @@
+/*
+ * The alarm of a site that is at its limit `requests`. The web server cannot raise one: it touches
+ * a file beside the site's access log instead (services/web/lighttpd/served.lua.in).
+ */
+#ifndef SUPERVISOR_SERVICES_PHP_CGI_FULL_H
+#define SUPERVISOR_SERVICES_PHP_CGI_FULL_H
+
+/* Its text, or NULL. `log`: the path of the site's log, whose last part is `site`. */
+const char *full_alarm(const char *log, const char *site);
+
+#endif

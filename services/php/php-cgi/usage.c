@@ -1,0 +1,120 @@
+#include "services/php/php-cgi/usage.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BUSY_PCT   80 /* of the processor time that it may have */
+#define USER_PCT   15 /* of its processor time; with more, it still gets work done */
+#define CACHED_PCT 25 /* of its memory; with more, it only reads large files */
+
+static bool has_grown(uint64_t before, uint64_t now)
+{
+	return now != before && now > 0;
+}
+
+/* It is slow because of its limit: between two readings it read again as much as that holds. */
+static bool is_thrashing(const struct usage_sample *before, const struct usage_sample *now)
+{
+	return has_grown(before->memory_reclaims, now->memory_reclaims) &&
+	       now->reread_bytes >= before->reread_bytes + now->memory_max_bytes;
+}
+
+/* Pressure statistics (PSI) would say this directly, but a kernel can be booted without them. */
+static bool is_stalled(const struct usage_sample *before, const struct usage_sample *now)
+{
+	if (before->at_ms == 0 || now->cpu_us <= before->cpu_us || now->user_us < before->user_us)
+		return false;
+	const uint64_t user_pct =
+		100 * (now->user_us - before->user_us) / (now->cpu_us - before->cpu_us);
+	const bool is_full = has_grown(before->memory_reclaims, now->memory_reclaims) &&
+			     now->cached_bytes < now->memory_max_bytes / 100 * CACHED_PCT;
+
+	return is_full && user_pct < USER_PCT &&
+	       has_grown(before->major_faults, now->major_faults) &&
+	       now->reread_bytes > before->reread_bytes &&
+	       !has_grown(before->out_of_memory, now->out_of_memory);
+}
+
+bool usage_is_stuck(const struct usage *usage)
+{
+	return usage->stalled_ms >= USAGE_STALL_MS;
+}
+
+static bool is_busy(const struct usage_sample *before, const struct usage_sample *now,
+		    unsigned processors)
+{
+	const uint64_t all_pct = 100ULL * processors;
+	const uint64_t most_pct =
+		now->cpu_max_pct && now->cpu_max_pct < all_pct ? now->cpu_max_pct : all_pct;
+
+	return before->at_ms != 0 && 100 * usage_cpu_pct(before, now) >= BUSY_PCT * most_pct;
+}
+
+uint64_t usage_cpu_pct(const struct usage_sample *last, const struct usage_sample *now)
+{
+	if (now->at_ms <= last->at_ms || now->cpu_us < last->cpu_us)
+		return 0;
+	return (now->cpu_us - last->cpu_us) / 10 / (now->at_ms - last->at_ms);
+}
+
+void usage_update(struct usage *usage, const struct usage_sample *now, unsigned processors)
+{
+	const struct usage_sample *before = &usage->last;
+
+	/* The operator has changed the limit: the alarm was about the old one. */
+	if (now->memory_max_bytes != before->memory_max_bytes)
+		usage->memory_until_ms = 0;
+	if (now->processes_max != before->processes_max)
+		usage->processes_until_ms = 0;
+
+	/* After a kill the time starts again. */
+	if (usage_is_stuck(usage) || !is_stalled(before, now))
+		usage->stalled_ms = 0;
+	else
+		usage->stalled_ms += now->at_ms - before->at_ms;
+	if (has_grown(before->out_of_memory, now->out_of_memory) || is_thrashing(before, now) ||
+	    usage_is_stuck(usage))
+		usage->memory_until_ms = now->at_ms + USAGE_ALARM_MS;
+	if (has_grown(before->refused_forks, now->refused_forks))
+		usage->processes_until_ms = now->at_ms + USAGE_ALARM_MS;
+	usage->busy_ms =
+		is_busy(before, now, processors) ? usage->busy_ms + now->at_ms - before->at_ms : 0;
+	usage->last = *now;
+}
+
+static void __attribute__((format(printf, 3, 4)))
+add_phrase(char *text, size_t bytes, const char *fmt, ...)
+{
+	va_list ap;
+	size_t used = strlen(text);
+
+	snprintf(text + used, bytes - used, "%s", used ? "; " : "site-limit: ");
+	used = strlen(text);
+	va_start(ap, fmt);
+	vsnprintf(text + used, bytes - used, fmt, ap);
+	va_end(ap);
+}
+
+void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes)
+{
+	const struct usage_sample *now = &usage->last;
+
+	if (now->at_ms < usage->memory_until_ms)
+		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " MiB (key total-memory)",
+			   site, now->memory_max_bytes >> 20);
+	if (now->tmp_bytes)
+		add_phrase(text, bytes,
+			   "%s has filled its /tmp of %" PRIu64
+			   " MiB (a quarter of key total-memory)",
+			   site, now->tmp_bytes >> 20);
+	if (now->at_ms < usage->processes_until_ms)
+		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " processes (key processes)",
+			   site, now->processes_max);
+	if (usage->busy_ms >= USAGE_BUSY_MS && now->cpu_max_pct)
+		add_phrase(text, bytes, "%s uses all its %u%% of a processor (key cpu)", site,
+			   now->cpu_max_pct);
+	else if (usage->busy_ms >= USAGE_BUSY_MS)
+		add_phrase(text, bytes, "%s keeps all processors busy (key cpu)", site);
+}

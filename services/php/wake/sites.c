@@ -1,0 +1,306 @@
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "services/php/php-cgi/crontab.h"
+#include "services/php/php-cgi/feature.h"
+#include "services/php/wake/relay.h"
+#include "services/php/wake/waker.h"
+#include "src/base/buffer.h"
+#include "src/base/log.h"
+#include "src/base/replace.h"
+#include "src/base/small_file.h"
+#include "src/cli/client.h"
+#include "src/config/config.h"
+#include "src/kernel/meminfo.h"
+#include "src/kernel/tcp_abort.h"
+#include "src/kernel/tcp_look.h"
+#include "src/process/cgroup.h"
+#include "src/site/visits.h"
+#include "src/worker/metrics.h"
+
+#define LOOK_MS		 1000
+#define STARTING_LOOK_MS 10
+#define ASK_MS		 60000
+#define ALARM_MS	 600000
+#define TASK_LEAD_S	 10 /* cron@ runs before the minute begins */
+#define TASK_MS		 25000
+
+struct sleeper *sites_sleeper(struct waker *w, const struct cluster_share *site)
+{
+	return &w->sleeper[site - w->context.cluster->share];
+}
+
+struct sockaddr_in sites_address(const struct waker *w, const struct cluster_share *site)
+{
+	return (struct sockaddr_in){.sin_family = AF_INET,
+				    .sin_addr = w->context.self->address.address,
+				    .sin_port = htons(site->port)};
+}
+
+void sites_note_use(struct waker *w, const struct cluster_share *site)
+{
+	struct sleeper *sleeper = sites_sleeper(w, site);
+
+	sleeper->used_ms = MAX(sleeper->used_ms, w->room.now_ms);
+	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + site->idle_stop_ms);
+}
+
+void sites_alarm(struct waker *w, const struct cluster_share *site, const char *text)
+{
+	log_warnx("%s: %s", site ? site->name : "resting sites", text);
+	snprintf(w->alarm, sizeof(w->alarm), "wake: %s; see `supervisor log wake`", text);
+	worker_alarm(w->alarm, false);
+	w->alarm_until_ms = w->room.now_ms + ALARM_MS;
+}
+
+static const char *list_path(void)
+{
+	static char path[PATH_MAX];
+	const char *run = getenv("SUPERVISOR_RUN");
+
+	snprintf(path, sizeof(path), "%s/" AWAKE_LIST, run ? run : "");
+	return path;
+}
+
+/* Those that an earlier process has woken. */
+static void adopt_listed(struct waker *w)
+{
+	static char list[AWAKE_MAX * NAME_BYTES + 1];
+
+	small_file_read(AT_FDCWD, list_path(), list, sizeof(list));
+	for (char *rest = list, *name = NULL; (name = strsep(&rest, "\n"));) {
+		const struct cluster_share *site = cluster_find_share(w->context.cluster, name);
+		w->untold |= *name != '\0';
+		if (site && w->site_at[site->port]) {
+			sites_sleeper(w, site)->awake = true;
+			sites_note_use(w, site);
+		}
+	}
+}
+
+void sites_load(struct waker *w, const struct cluster *before)
+{
+	static struct sleeper old[CLUSTER_SHARES_MAX];
+	const struct cluster *cluster = w->context.cluster;
+
+	for (size_t i = 0; before && i < before->share_count; i++) {
+		w->site_at[before->share[i].port] = NULL;
+		old[i] = w->sleeper[i];
+	}
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *site = &cluster->share[i];
+		const struct cluster_share *was =
+			before ? cluster_find_share(before, site->name) : NULL;
+		w->sleeper[i] = (struct sleeper){0};
+		if (!site_can_rest(site) || site->suspended)
+			continue;
+		w->site_at[site->port] = site;
+		if (was) {
+			w->sleeper[i] = old[was - before->share];
+			old[was - before->share].awake = false;
+		}
+		w->sleeper[i].until_ms =
+			MIN(w->sleeper[i].until_ms, w->sleeper[i].used_ms + site->idle_stop_ms);
+		w->port[site->port].caught |= !w->sleeper[i].awake;
+	}
+	for (size_t i = 0; before && i < before->share_count; i++) {
+		w->untold |= old[i].awake;
+		if (!w->site_at[before->share[i].port])
+			w->port[before->share[i].port].caught = false;
+	}
+	if (!before)
+		adopt_listed(w);
+}
+
+/* ---- what the plan needs to know */
+
+static void note_tasks(struct waker *w)
+{
+	static struct config_report ignored;
+	const struct place place = {&ignored, "", 0, ""};
+	const struct cluster *cluster = w->context.cluster;
+	const time_t minute = (time(NULL) + TASK_LEAD_S) / 60 * 60;
+	const time_t after = MAX(w->tasks_until, minute - CRON_CATCH_UP_S);
+	struct arena arena = {0};
+	struct cron cron;
+
+	w->tasks_until = minute;
+	for (size_t i = 0; after < minute && i < cluster->share_count; i++) {
+		const struct words *tasks = &php_site(&cluster->share[i])->cron;
+		for (size_t k = 0; w->site_at[cluster->share[i].port] && k < tasks->count; k++)
+			w->sleeper[i].task_due |=
+				cron_parse(&arena, &place, tasks->word[k], &cron) &&
+				cron_was_due(&cron, after, minute);
+	}
+	arena_free(&arena);
+}
+
+static bool runs_task(const struct waker *w, const struct cluster_share *site)
+{
+	char path[CGROUP_NAME_BYTES + 16], pids[32];
+
+	snprintf(path, sizeof(path), CGROUP_SLICE "%s/cron@%s/cgroup.procs", site->name,
+		 site->name);
+	small_file_read(w->cgroups, path, pids, sizeof(pids));
+	return strchr(pids, '\n') != strrchr(pids, '\n');
+}
+
+static void note_connection(const struct tcp_connection *connection, void *context)
+{
+	struct waker *w = context;
+	const uint16_t port = ntohs(connection->message.id.idiag_sport);
+
+	if (port < STEER_PORTS && w->site_at[port])
+		sites_sleeper(w, w->site_at[port])->busy = true;
+}
+
+/* New connections are caught first, so none can slip in after the look. */
+static bool try_to_rest(struct waker *w, const struct cluster_share *site)
+{
+	const uint32_t states = 1U << TCP_LOOK_ESTABLISHED | 1U << TCP_LOOK_SYN_RECEIVED |
+				1U << TCP_LOOK_CLOSE_WAIT;
+	struct sleeper *sleeper = sites_sleeper(w, site);
+	struct netlink netlink;
+
+	w->port[site->port].caught = true;
+	tcp_abort_open(&netlink);
+	if (tcp_look(&netlink, AF_INET, states, 0, note_connection, w) < 0)
+		log_warn("look for connections");
+	netlink_close(&netlink);
+	if (!sleeper->busy && !w->port[site->port].used && !runs_task(w, site))
+		return true;
+	sleeper->used_ms = w->room.now_ms;
+	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + PLAN_IN_USE_MS);
+	return false;
+}
+
+/* ---- carrying it out */
+
+static void hear_nothing(void *owner, const struct control_record *record)
+{
+	(void)owner;
+	(void)record;
+}
+
+/* An ordinary stop lets them finish. The memory would stay short, and cost one site after another. */
+static void end_pages(struct waker *w, const struct cluster_share *site)
+{
+	struct control_request request = {.verb = CONTROL_KILL, .number = SIGTERM};
+
+	snprintf(request.name, sizeof(request.name), "php-cgi@%s", site->name);
+	client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear_nothing, NULL);
+	sites_alarm(w, site, "a site was stopped, because this node has too little memory");
+}
+
+static void follow_verdict(struct waker *w, const struct cluster_share *site)
+{
+	struct sleeper *sleeper = sites_sleeper(w, site);
+
+	if (sleeper->verdict == VERDICT_REST && !try_to_rest(w, site))
+		return;
+	if (sleeper->verdict == VERDICT_STOP)
+		end_pages(w, site);
+	w->port[site->port].caught = w->untold = true;
+	sleeper->awake = sleeper->verdict == VERDICT_WAKE;
+	sleeper->changed_ms = w->room.now_ms;
+	sleeper->starting_until_ms = w->room.now_ms + PLAN_STARTING_MS;
+}
+
+static void hear_end(void *owner, const struct control_record *record)
+{
+	struct waker *w = owner;
+
+	w->untold = record->type != CONTROL_END || record->end.code != 0;
+	if (w->untold && record->type == CONTROL_END && !strstr(w->alarm, record->end.text))
+		sites_alarm(w, NULL, record->end.text);
+}
+
+static void tell_supervisor(struct waker *w)
+{
+	static struct buffer list;
+	struct control_request request = {.verb = CONTROL_WAKE};
+	size_t awake = 0;
+
+	buffer_begin(&list);
+	for (size_t i = 0; i < w->context.cluster->share_count; i++)
+		if (w->sleeper[i].awake)
+			awake +=
+				fprintf(list.stream, "%s\n", w->context.cluster->share[i].name) > 0;
+	buffer_end(&list);
+	if (replace_file(AT_FDCWD, list_path(), list.text, list.size,
+			 &(struct replace_options){.mode = 0644}) < 0)
+		fatal("write %s", list_path());
+	client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear_end, w);
+	worker_status("awake: %zu", awake);
+}
+
+/* Returns the time until the next look. */
+static int follow_awake(struct waker *w, const struct cluster_share *site)
+{
+	struct sleeper *sleeper = sites_sleeper(w, site);
+	const struct sockaddr_in address = sites_address(w, site);
+	struct steer_port *port = &w->port[site->port];
+
+	if (port->caught && !w->untold && relay_has_server(&address))
+		port->caught = false;
+	if (sleeper->task_due) {
+		sleeper->used_ms = w->room.now_ms + TASK_MS;
+		sleeper->until_ms = MAX(sleeper->until_ms, sleeper->used_ms);
+		sleeper->task_due = port->caught;
+	}
+	if (!port->caught || w->untold || !sleeper->wanted_ms)
+		return LOOK_MS;
+	return (int)MIN(STARTING_LOOK_MS + (w->room.now_ms - sleeper->changed_ms) / 16, LOOK_MS);
+}
+
+/* The lines with a # are for src/site/visits.h. */
+static void publish(const struct waker *w)
+{
+	FILE *to = metrics_begin();
+	size_t awake = 0;
+
+	for (size_t i = 0; i < w->context.cluster->share_count; i++) {
+		const struct sleeper *s = &w->sleeper[i];
+		awake += s->awake;
+		if (s->awake || (s->changed_ms && w->room.now_ms < s->changed_ms + VISITS_GRACE_MS))
+			fprintf(to, "# %s\n", w->context.cluster->share[i].name);
+	}
+	metrics_put("sites_awake", awake);
+	metrics_publish();
+}
+
+int sites_step(struct waker *w)
+{
+	const struct cluster *cluster = w->context.cluster;
+	int wait_ms = (int)(60 - (time(NULL) + TASK_LEAD_S) % 60) * 1000;
+
+	if (!meminfo_read("/proc/meminfo", &w->room.total_bytes, &w->room.available_bytes))
+		log_warn("read /proc/meminfo");
+	note_tasks(w);
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (w->sleeper[i].awake &&
+		    __atomic_exchange_n(&w->port[cluster->share[i].port].used, 0, __ATOMIC_SEQ_CST))
+			sites_note_use(w, &cluster->share[i]);
+	plan_decide(&w->room, w->sleeper, cluster->share_count);
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (w->sleeper[i].verdict)
+			follow_verdict(w, &cluster->share[i]);
+	if (w->untold)
+		tell_supervisor(w);
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const int own_ms = w->sleeper[i].awake	     ? follow_awake(w, &cluster->share[i])
+				   : w->sleeper[i].wanted_ms ? PLAN_EVICT_MS / 2
+							     : wait_ms;
+		wait_ms = MIN(wait_ms, own_ms);
+	}
+	if (w->alarm[0] && w->room.now_ms >= w->alarm_until_ms) {
+		w->alarm[0] = '\0';
+		worker_alarm("", false);
+	}
+	publish(w);
+	return wait_ms;
+}

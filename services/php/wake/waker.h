@@ -1,0 +1,33 @@
+/* The state of the worker `@wake`. wake.c has its loop and its clients, sites.c the sites. */
+#ifndef SUPERVISOR_SERVICES_WAKE_WAKER_H
+#define SUPERVISOR_SERVICES_WAKE_WAKER_H
+
+#include <time.h>
+
+#include "services/php/wake/plan.h"
+#include "services/php/wake/steer.h"
+#include "src/worker/worker.h"
+
+struct waker {
+	struct worker_context context;
+	struct steer_port *port;
+	const struct cluster_share *site_at[STEER_PORTS]; /* that can rest, and is not suspended */
+	struct sleeper sleeper[CLUSTER_SHARES_MAX];
+	struct room room;
+	int cgroups;
+	time_t tasks_until; /* the last minute whose tasks were noted */
+	bool untold;	    /* the supervising process does not know yet which sites are awake */
+	char alarm[400];
+	uint64_t alarm_until_ms;
+};
+
+struct sleeper *sites_sleeper(struct waker *w, const struct cluster_share *site);
+struct sockaddr_in sites_address(const struct waker *w, const struct cluster_share *site);
+/* After the cluster file was read. `before`: NULL the first time. */
+void sites_load(struct waker *w, const struct cluster *before);
+void sites_note_use(struct waker *w, const struct cluster_share *site);
+/* Wakes and stops sites. The caller has set `wanted_ms` and `busy` by its clients. Returns the time until the next call. */
+int sites_step(struct waker *w);
+void sites_alarm(struct waker *w, const struct cluster_share *site, const char *text);
+
+#endif

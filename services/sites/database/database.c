@@ -1,0 +1,272 @@
+/*
+ * Worker `@database`: what Debian's MariaDB needs around it to serve the sites of a cluster.
+ *
+ *   place DIR USER        makes DIR for the server, who runs as USER, and joins the lockspace of
+ *                         its lock; `leave` leaves that again
+ *   serve LOCK DIR SETTINGS [OPTION…]
+ *                         is the server, mariadbd, with more options, which gets to know its
+ *                         configuration file SETTINGS, and by that its files in DIR, once it has
+ *                         the lock (lock.h; `none` where no other machine can have the files), and
+ *                         if it is the right version for them (upgrade.h)
+ *   tend [--portable-names] SOCKET DATA SITE…
+ *                         looks after the server at SOCKET and the sites' databases (tend.h)
+ *   limits SOCKET DIR     holds the sites to their limits (watch.h)
+ *   tables SOCKET DIR     loads the time zones, and converts tables to InnoDB (tables.h)
+ *   name SHARE SITE USER  on a php node: tells the site's pages the name of its database (name.h)
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "services/sites/database/feature.h"
+#include "services/sites/database/lock.h"
+#include "services/sites/database/name.h"
+#include "services/sites/database/reserve.h"
+#include "services/sites/database/sizes.h"
+#include "services/sites/database/tables.h"
+#include "services/sites/database/tend.h"
+#include "services/sites/database/upgrade.h"
+#include "services/sites/database/usage.h"
+#include "services/sites/database/watch.h"
+#include "src/base/log.h"
+#include "src/syntax/values.h"
+#include "src/worker/worker.h"
+
+#define OPTIONS_MAX 32
+#define READ_BYTES  16384
+
+/* Newer servers have other defaults. These precede the settings, which may be a user's old copy. */
+static const char stable_defaults[] =
+	"[mariadbd]\n"
+	/* A join of a site's old and new tables would fail with "Illegal mix of collations". */
+	"loose-character-set-collations = ''\n"
+	/* Concurrent transactions would fail with "Record has changed since last read". */
+	"loose-innodb-snapshot-isolation = OFF\n"
+	/* Each start would generate an RSA key, and open three more files. */
+	"skip-ssl\n"
+	"innodb-undo-tablespaces = 0\n";
+
+/*
+ * What a server reads first are a hundred small files, and for each the filesystem has to ask the
+ * other machine's for leave, which takes longer than all else. Leave to read is kept until the
+ * other machine writes there, and that is seldom. So they are read beforehand: no harm to a server
+ * that has them. Not while one ends, though: each leave that it gives has its journal written out,
+ * and the next server waits for that.
+ */
+static void read_tables(const char *directory)
+{
+	char path[PATH_MAX], bytes[READ_BYTES];
+
+	snprintf(path, sizeof(path), "%s/files/mysql", directory);
+	DIR *dir = opendir(path);
+	for (struct dirent *entry; dir && (entry = readdir(dir));) {
+		int fd = openat(dirfd(dir), entry->d_name, O_RDONLY | O_CLOEXEC);
+		while (fd >= 0 && read(fd, bytes, sizeof(bytes)) > 0)
+			;
+		if (fd >= 0)
+			close(fd);
+	}
+	if (dir)
+		closedir(dir);
+}
+
+static int place(const char *directory, const char *user)
+{
+	int64_t uid;
+
+	if (!number_in(user, 1, INT32_MAX, &uid)) {
+		log_warnx("place: found \"%s\", expected the number of a user", user);
+		return 2;
+	}
+	if (access(SERVER, X_OK) < 0) {
+		log_warnx("this image has no " SERVER ": bake it with --with mariadb");
+		return 1;
+	}
+	if (mkdir(directory, 0700) < 0 && errno != EEXIST) {
+		log_warn("make %s", directory);
+		return 1;
+	}
+	if (chown(directory, (uid_t)uid, (gid_t)uid) < 0) {
+		log_warn("give %s to user %s", directory, user);
+		return 1;
+	}
+	const struct server_program server = upgrade_choose(directory);
+	upgrade_warm_up(server.path);
+	read_tables(directory);
+	if (upgrade_join(directory, (gid_t)uid) < 0)
+		return 1;
+	return lock_join((uid_t)uid) < 0;
+}
+
+/* The settings come last, so they override the derived sizes. */
+static bool print_settings(int to, const char *directory, const char *settings)
+{
+	const struct server_sizes sizes = sizes_of_server(capacity_read());
+	struct statvfs disk;
+
+	if (statvfs(directory, &disk) < 0)
+		return false;
+	const unsigned log_mib = sizes_log_mib(disk.f_blocks * disk.f_frsize / MIB,
+					       disk.f_bavail * disk.f_frsize / MIB,
+					       usage_of_file(directory, "ib_logfile0") / MIB);
+	return dprintf(to,
+		       "%s"
+		       "innodb-log-file-size = %uM\n"
+		       "aria-pagecache-buffer-size = %uM\n"
+		       "max-connections = %u\n"
+		       "table-definition-cache = %u\n"
+		       "table-open-cache = %u\n"
+		       "innodb-open-files = %u\n"
+		       "open-files-limit = %u\n"
+		       "innodb-io-capacity = %u\n"
+		       "innodb-read-io-threads = %u\n"
+		       "innodb-write-io-threads = %u\n"
+		       "!include %s\n",
+		       stable_defaults, log_mib, sizes.aria_mib, sizes.connections,
+		       sizes.definitions, sizes.open_tables, sizes.table_files, sizes.descriptors,
+		       sizes.io_capacity, sizes.io_threads, sizes.io_threads, settings) > 0;
+}
+
+/* With the lock, and before the server: what it finds is whole, and its own. */
+static int prepare(const char *directory, const char *settings, char *const argument[])
+{
+	char path[PATH_MAX / 2];
+
+	reserve_open_for_start(directory);
+	snprintf(path, sizeof(path), "%s/temporary", directory);
+	if (mkdir(path, 0700) < 0 && errno != EEXIST) {
+		log_warn("make %s", path);
+		return -1;
+	}
+	return upgrade_prepare(argument[0], directory, settings, argument + 1);
+}
+
+/*
+ * Beside the server, which is loaded and waits, as its child: waits until this node is to serve, and
+ * for the lock, and only then tells it, through `to`, where its settings are, and by them its files.
+ * A server that was told nothing has none.
+ */
+static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char *directory,
+			   const char *settings, char *const argument[])
+{
+	signal(SIGCHLD, SIG_DFL);
+	worker_explains(true);
+	/* One that ends while it waits leaves nobody behind who would take the lock. */
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != server)
+		_exit(1);
+	if (worker_await_word(gate) == 0) {
+		kill(server, SIGTERM);
+		_exit(0);
+	}
+	worker_status("waiting until no other server can write to %s", directory);
+	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, argument) == 0) {
+		worker_status("starting");
+		if (print_settings(to, directory, settings))
+			_exit(0);
+		log_warn("tell " SERVER " its settings");
+	}
+	worker_explain();
+	kill(server, SIGTERM);
+	_exit(1);
+}
+
+/* The server is loaded before its node is to serve (`standby = yes`), or at least while it waits for
+ * the lock: that takes it as long as to read its files. */
+static int serve(const char *lock, const char *directory, const char *settings, char **option,
+		 int count)
+{
+	char defaults[PATH_MAX], pool[64], session[64], session_most[80];
+	struct server_program server = upgrade_choose(directory);
+	char *argument[OPTIONS_MAX + 7] = {server.path, defaults, pool, session, session_most};
+	const bool shared = strcmp(lock, "none") != 0;
+	const int held = shared ? lock_open(lock) : -1;
+	const pid_t self = getpid();
+	const int gate = worker_gate();
+	const struct capacity machine = capacity_read();
+	int settled[2];
+
+	if (shared && held < 0)
+		return 1;
+	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
+	snprintf(pool, sizeof(pool), "--innodb-buffer-pool-size=%uM",
+		 sizes_of_server(machine).pool_mib);
+	/* For the moment before database-limits@ sees a connection that takes all memory. */
+	snprintf(session, sizeof(session), "--max-session-mem-used=%" PRIu64 "M",
+		 machine.memory_mib / 2);
+	snprintf(session_most, sizeof(session_most), "--maximum-%s", session + 2);
+	for (int i = 0; i < count; i++)
+		argument[5 + i] = option[i];
+	signal(SIGCHLD, SIG_IGN); /* the server knows of no child */
+	const pid_t teller = pipe(settled) < 0 ? -1 : fork();
+	if (teller < 0) {
+		log_warn("start beside " SERVER);
+		return 1;
+	}
+	if (teller == 0) {
+		close(settled[0]);
+		tell(self, gate, held, settled[1], directory, settings, argument);
+	}
+	close(settled[1]);
+	if (gate >= 0)
+		close(gate);
+	snprintf(defaults, sizeof(defaults), "--defaults-file=/proc/self/fd/%d", settled[0]);
+	if (*server.messages)
+		argument[5 + count] = server.messages;
+	execv(server.path, argument);
+	log_warn("run %s", server.path);
+	return 1;
+}
+
+static int tend_sites(char **word, int count)
+{
+	static struct site_accounts accounts;
+
+	accounts.portable = strcmp(word[0], "--portable-names") == 0;
+	word += accounts.portable;
+	count -= accounts.portable;
+	if (count < 2 || count - 2 > CLUSTER_SHARES_MAX) {
+		log_warnx("tend: expected SOCKET, DATA and at most %d sites", CLUSTER_SHARES_MAX);
+		return 2;
+	}
+	accounts.site = (const char *const *)word + 2;
+	accounts.count = (size_t)count - 2;
+	return tend(word[0], word[1], &accounts) < 0;
+}
+
+int database_worker(int argc, char **argv)
+{
+	const char *verb = argc >= 2 ? argv[1] : "";
+	int64_t user;
+
+	if (argc == 4 && strcmp(verb, "place") == 0 && argv[2][0] == '/')
+		return place(argv[2], argv[3]);
+	if (argc == 2 && strcmp(verb, "leave") == 0)
+		return lock_leave() < 0;
+	if (argc >= 5 && argc - 5 <= OPTIONS_MAX && strcmp(verb, "serve") == 0)
+		return serve(argv[2], argv[3], argv[4], argv + 5, argc - 5);
+	if (argc >= 4 && strcmp(verb, "tend") == 0)
+		return tend_sites(argv + 2, argc - 2);
+	if (argc == 4 && strcmp(verb, "limits") == 0)
+		return watch(argv[2], argv[3]) < 0;
+	if (argc == 4 && strcmp(verb, "tables") == 0)
+		tables_maintain(argv[2], argv[3]);
+	if (argc == 5 && strcmp(verb, "name") == 0 && number_in(argv[4], 1, INT32_MAX, &user))
+		return name_follow(argv[2], argv[3], (uid_t)user) < 0;
+	log_warnx("expected place DIR USER, leave, serve LOCK DIR SETTINGS [OPTION…], tend "
+		  "[--portable-names] SOCKET DATA SITE…, limits SOCKET DIR, tables SOCKET DIR or "
+		  "name SHARE SITE USER; "
+		  "found \"%s\"",
+		  verb);
+	return 2;
+}

@@ -1,0 +1,151 @@
+#include "services/sites/database/dump_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "services/sites/database/dump.h"
+#include "services/sites/database/dump_filter.h"
+#include "src/base/log.h"
+#include "src/site/served.h"
+
+#define DUMPS_KEPT 7
+#define NIGHT_S	   ((time_t)3 * 3600) /* a day's dump is due from three o'clock on (UTC) */
+#define DAY_S	   ((time_t)86400)
+#define DAY_LENGTH 10 /* of YYYY-MM-DD */
+#define DRAFT	   "new" DUMP_SUFFIX
+
+/* The file of the last night. */
+static void name_of(time_t now, char name[NAME_MAX])
+{
+	const time_t night = now - NIGHT_S;
+	struct tm day;
+
+	gmtime_r(&night, &day);
+	strftime(name, NAME_MAX, "%Y-%m-%d" DUMP_SUFFIX, &day);
+}
+
+time_t dump_folder_until_night(time_t now)
+{
+	return DAY_S - (now - NIGHT_S) % DAY_S;
+}
+
+static int open_site(const char *data, const char *site)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", data, site);
+	return served_open(AT_FDCWD, path, O_DIRECTORY);
+}
+
+bool dump_folder_is_due(const char *data, const char *site, time_t now)
+{
+	char name[NAME_MAX];
+	struct stat st;
+	const int top = open_site(data, site);
+	const int folder = top < 0 ? -1 : served_open(top, DUMP_FOLDER, O_DIRECTORY);
+
+	name_of(now, name);
+	const bool there = folder >= 0 && fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+			   S_ISREG(st.st_mode) && st.st_size > 0;
+	if (folder >= 0)
+		close(folder);
+	if (top >= 0)
+		close(top);
+	return !there;
+}
+
+/* A link or FIFO in the folder's place holds no data, and is removed. -1 with errno. */
+static int make_folder(int top, const char *site, uid_t user)
+{
+	struct stat st;
+
+	if (fstatat(top, DUMP_FOLDER, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(st.st_mode) &&
+	    !S_ISREG(st.st_mode) && unlinkat(top, DUMP_FOLDER, 0) == 0)
+		log_warnx("%s/" DUMP_FOLDER " was no directory, and is replaced", site);
+	const bool made = mkdirat(top, DUMP_FOLDER, 0700) == 0;
+	if (!made && errno != EEXIST)
+		return -1;
+	const int folder = served_open(top, DUMP_FOLDER, O_DIRECTORY);
+	if (made && folder >= 0 && fchown(folder, user, user) < 0) {
+		const int error = errno;
+		close(folder);
+		unlinkat(top, DUMP_FOLDER, AT_REMOVEDIR);
+		errno = error;
+		return -1;
+	}
+	return folder;
+}
+
+static bool is_dump(const char *name)
+{
+	return strspn(name, "0123456789-") == DAY_LENGTH &&
+	       strcmp(name + DAY_LENGTH, DUMP_SUFFIX) == 0;
+}
+
+/* The names sort by their day. */
+static void remove_old(int folder, time_t now)
+{
+	char oldest[NAME_MAX];
+	DIR *dir = fdopendir(dup(folder));
+
+	name_of(now - (DUMPS_KEPT - 1) * DAY_S, oldest);
+	for (struct dirent *entry; dir && (entry = readdir(dir));)
+		if (is_dump(entry->d_name) && strcmp(entry->d_name, oldest) < 0 &&
+		    unlinkat(folder, entry->d_name, 0) < 0)
+			log_warn("remove %s", entry->d_name);
+	if (dir)
+		closedir(dir);
+}
+
+/* The file is the site's before its first byte, so it counts against the site's quota. */
+static int add(int folder, uid_t user, const char *database, const char *socket, time_t now)
+{
+	char name[NAME_MAX];
+
+	name_of(now, name);
+	unlinkat(folder, DRAFT, 0);
+	const int fd =
+		openat(folder, DRAFT, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	bool good = fd >= 0 && fchown(fd, user, user) == 0;
+	if (!good)
+		log_warn("create " DUMP_FOLDER "/" DRAFT);
+	good = good && dump_write(&(struct database){.name = database, .socket = socket},
+				  DUMP_NIGHTLY_MARK ";\n", fd) == 0;
+	if (good && (renameat(folder, DRAFT, folder, name) < 0 || fsync(folder) < 0)) {
+		log_warn("rename " DUMP_FOLDER "/" DRAFT " to %s", name);
+		good = false;
+	}
+	if (good)
+		remove_old(folder, now);
+	else
+		unlinkat(folder, DRAFT, 0);
+	if (fd >= 0)
+		close(fd);
+	return good ? 0 : -1;
+}
+
+int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
+		    time_t now)
+{
+	struct stat owner;
+	const int top = open_site(data, site);
+	const int folder =
+		top < 0 || fstat(top, &owner) < 0 ? -1 : make_folder(top, site, owner.st_uid);
+	int result = -1;
+
+	if (folder < 0) {
+		log_warn("open %s/%s/" DUMP_FOLDER, data, site);
+	} else {
+		result = add(folder, owner.st_uid, database, socket, now);
+		close(folder);
+	}
+	if (top >= 0)
+		close(top);
+	return result;
+}

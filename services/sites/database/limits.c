@@ -1,0 +1,389 @@
+#include "services/sites/database/limits.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "services/sites/database/feature.h"
+#include "services/php/php-cgi/feature.h"
+#include "services/storage/quota/feature.h"
+
+#define SIZE_DEFAULT	    (1024 * MIB)
+#define SIZE_LEAST	    (16 * MIB) /* of a default: the empty tables of a large application */
+#define MEMORY_LEAST	    (128 * MIB)
+#define CONNECTIONS_DEFAULT 100
+#define CONNECTIONS_MOST    400
+#define CONNECTIONS_SPARE   10 /* beyond one for each PHP worker: tasks, and `database load` */
+#define TIME_DEFAULT_MS	    (10 * 60 * 1000)
+#define ALARM_MS	    60000 /* after the last excess */
+#define BUSY_TIMES	    4 /* database-cpus; fewer queries at once are an ordinary busy site */
+#define BUSY_ALARM_MS	    3000
+#define LONG_MS		    1000 /* of a statement or transaction that is no ordinary page's */
+#define LOGINS_MOST	    100	 /* at once; each holds one of the server's connections */
+#define NICE_MOST	    19
+
+struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
+				 uint64_t disk_bytes, uint64_t memory_bytes)
+{
+	struct database_limits limits = database_site(share)->limits;
+	const uint64_t size = quota_site(share)->bytes ? quota_site(share)->bytes
+						       : MIN(SIZE_DEFAULT, disk_bytes / 8);
+	uint32_t connections = CONNECTIONS_SPARE;
+
+	for (size_t i = 0; i < cluster->node_count; i++)
+		if (strcmp(cluster->node[i].role, "php") == 0)
+			connections += php_site(share)->workers;
+	if (!limits.size_bytes)
+		limits.size_bytes = MAX(size, SIZE_LEAST);
+	if (!limits.memory_bytes)
+		limits.memory_bytes = MAX(memory_bytes / 8, MEMORY_LEAST);
+	if (!limits.connections)
+		limits.connections = MIN(MAX(connections, CONNECTIONS_DEFAULT), CONNECTIONS_MOST);
+	if (!limits.cpus)
+		limits.cpus = 1;
+	if (!limits.time_ms)
+		limits.time_ms = TIME_DEFAULT_MS;
+	return limits;
+}
+
+const char *limits_site_name(const struct watched_site *site)
+{
+	return site->share ? site->share->name : site->name;
+}
+
+static bool is_suspended(const struct watched_site *site)
+{
+	return site->share && site->share->suspended;
+}
+
+static uint64_t size_of_loan(const struct watched_site *site)
+{
+	return site->loan.table_bytes + site->loan.program_bytes;
+}
+
+static uint64_t size_of(const struct watched_site *site)
+{
+	return site->table_bytes + site->program_bytes +
+	       (site->loan.state == LOAN_STUCK ? size_of_loan(site) : 0);
+}
+
+static uint64_t size_allowed(const struct watched_site *site)
+{
+	const bool given = site->share && database_site(site->share)->limits.size_bytes != 0;
+
+	return MAX(site->limits.size_bytes, given ? 0 : site->allowance);
+}
+
+static uint64_t temporary_allowed(const struct watched_site *site)
+{
+	return MAX(size_allowed(site), SIZE_LEAST);
+}
+
+static void note(const struct server_view *view, struct watched_site *site, enum excess excess)
+{
+	site->excess_until_ms[excess] = view->now_ms + ALARM_MS;
+}
+
+/*
+ * The server does not say whose temporary InnoDB tables and undo records these are. The tables are
+ * charged to the longest statement that writes, the undo records to the open transaction that has
+ * changed most rows. If none has changed any, the oldest one keeps the records of all others alive.
+ */
+static void charge_shared_files(struct server_view *view)
+{
+	const struct session *writer = NULL, *holder = NULL;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		const struct session *s = &view->session[i];
+		if (!s->site || !s->in_transaction)
+			continue;
+		if (s->running && s->writes && (!writer || s->statement_ms > writer->statement_ms))
+			writer = s;
+		if (s->transaction_ms >= LONG_MS &&
+		    (!holder || s->rows_modified > holder->rows_modified ||
+		     (s->rows_modified == holder->rows_modified &&
+		      s->transaction_ms > holder->transaction_ms)))
+			holder = s;
+	}
+	if (writer)
+		writer->site->ibtmp_bytes += view->ibtmp_growth;
+	if (holder)
+		holder->site->undo_bytes += view->undo_growth;
+}
+
+static void judge_size(const struct server_view *view, struct watched_site *site)
+{
+	const uint64_t size = size_of(site);
+	uint64_t allowed = is_suspended(site) ? UINT64_MAX / 2 : size_allowed(site);
+
+	if (site->partial)
+		site->size_before_low = 0;
+	else if (view->disk == DISK_WELL || site->size_before_low == 0)
+		site->size_before_low = size;
+	else
+		allowed = MIN(allowed, site->size_before_low + view->growth_when_low);
+	site->privileges = MAY_ALL;
+	if (size > allowed || view->disk == DISK_FULL)
+		site->privileges =
+			size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER | MAY_EVENT;
+	if (is_suspended(site))
+		site->privileges &= ~(unsigned)MAY_EVENT;
+	else if (site->partial)
+		site->privileges &= site->granted;
+	if (site->ibtmp_bytes > temporary_allowed(site) || view->no_temporary_tables)
+		site->privileges &= ~(unsigned)MAY_TEMPORARY;
+}
+
+/* Each step of nice(2) gives a thread four fifths of the weight. */
+static int nice_for(uint32_t running, uint32_t cpus)
+{
+	int nice = 0;
+
+	for (uint64_t weight = running * UINT64_C(1000);
+	     weight > cpus * UINT64_C(1000) && nice < NICE_MOST; weight = weight * 4 / 5)
+		nice++;
+	return nice;
+}
+
+/* Kills the largest sessions until the rest fits. */
+static void judge_memory(struct server_view *view, struct watched_site *site, uint64_t bytes)
+{
+	while (bytes > site->limits.memory_bytes) {
+		struct session *largest = NULL;
+		for (size_t i = 0; i < view->session_count; i++) {
+			struct session *s = &view->session[i];
+			if (s->site == site && !s->kill &&
+			    (!largest || s->memory_bytes > largest->memory_bytes))
+				largest = s;
+		}
+		if (!largest)
+			return;
+		largest->kill = true;
+		bytes -= largest->memory_bytes;
+		note(view, site, EXCESS_MEMORY);
+	}
+}
+
+/* Why a session is to be killed; EXCESSES: it is not. `count`: the site's sessions up to it. */
+static enum excess judge_session(const struct server_view *view, const struct session *s,
+				 uint32_t count)
+{
+	const struct watched_site *site = s->site;
+	/* A backup has each table in one transaction, however large it is. */
+	const uint64_t age_ms = MAX(s->running ? s->statement_ms : 0,
+				    s->trial == TRIAL_OF_ROOT ? 0 : s->transaction_ms);
+
+	if ((s->event || s->trial == TRIAL_OF_OWNER) && count > site->limits.connections)
+		return EXCESS_CONNECTIONS;
+	if (age_ms > site->limits.time_ms && (!s->local || s->trial))
+		return EXCESS_TIME;
+	if (s->trial && view->ibtmp_growth > 0 && site->ibtmp_bytes > temporary_allowed(site))
+		return EXCESS_TEMPORARY;
+	if (site->temporary_bytes + site->undo_bytes > temporary_allowed(site) &&
+	    (s->running || s->in_transaction))
+		return EXCESS_TEMPORARY;
+	/* Sort files have no name, so they cannot be charged to a site. */
+	if (view->disk != DISK_WELL && view->disk_growth >= MIB && s->running &&
+	    s->statement_ms >= LONG_MS)
+		return EXCESS_DISK;
+	return EXCESSES;
+}
+
+static void judge_sessions(struct server_view *view, struct watched_site *site)
+{
+	uint32_t count = 0, running = 0;
+	uint64_t memory = 0;
+	bool holds_undo = false;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (s->site != site)
+			continue;
+		if (is_suspended(site) && !s->trial && (!s->local || view->disk == DISK_WELL)) {
+			s->kill = !s->local;
+			continue;
+		}
+		const enum excess excess = judge_session(view, s, ++count);
+		s->kill = excess != EXCESSES;
+		if (s->kill)
+			note(view, site, excess);
+		running += s->running;
+		memory += s->kill ? 0 : s->memory_bytes;
+		holds_undo |= !s->kill && s->transaction_ms >= LONG_MS;
+	}
+	if (!holds_undo)
+		site->undo_bytes = 0;
+	if (count >= site->limits.connections)
+		note(view, site, EXCESS_CONNECTIONS);
+	if (site->events > site->limits.connections)
+		note(view, site, EXCESS_EVENTS);
+	judge_memory(view, site, memory);
+	site->nice = nice_for(running, site->limits.cpus);
+	if (running < BUSY_TIMES * site->limits.cpus || site->busy_since_ms == 0)
+		site->busy_since_ms = view->now_ms;
+	if (view->now_ms - site->busy_since_ms >= BUSY_ALARM_MS)
+		note(view, site, EXCESS_CPUS);
+}
+
+static void judge_loan(struct server_view *view, struct watched_site *site)
+{
+	struct loan *loan = &site->loan;
+	const uint64_t bytes = size_of_loan(site) + site->temporary_bytes + site->undo_bytes;
+	const bool fits = bytes + site->ibtmp_bytes <= temporary_allowed(site);
+	const bool allowed = fits && view->disk == DISK_WELL && site->share && !is_suspended(site);
+	bool held = false;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (s->site != site || s->trial)
+			continue;
+		if (s->borrows && loan->state == LOAN_NONE && allowed)
+			*loan = (struct loan){.state = LOAN_NEW, .borrower = s->id};
+		if (s->id == loan->borrower)
+			held = true;
+		if (loan->state == LOAN_NONE ? s->borrows : s->id == loan->borrower && !allowed)
+			s->kill = true;
+	}
+	if (loan->state == LOAN_OPEN && !fits)
+		note(view, site, EXCESS_TEMPORARY);
+	if (loan->state == LOAN_OPEN && (!held || !allowed))
+		loan->state = LOAN_ENDED;
+}
+
+/* A page can open connections and never log in. */
+static void judge_logins(struct server_view *view)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->session_count; i++)
+		count += !view->session[i].site;
+	for (size_t i = 0; count > LOGINS_MOST && i < view->session_count; i++) {
+		struct session *s = &view->session[i];
+		if (!s->site && s->statement_ms >= LONG_MS) {
+			s->kill = true;
+			view->flood_until_ms = view->now_ms + ALARM_MS;
+		}
+	}
+}
+
+bool limits_need_threads(const struct server_view *view, uint64_t idle_bytes)
+{
+	for (size_t i = 0; i < view->site_count; i++) {
+		const struct watched_site *site = &view->site[i];
+		uint32_t count = 0, running = 0;
+		for (size_t k = 0; k < view->session_count; k++) {
+			count += view->session[k].site == site;
+			running += view->session[k].site == site && view->session[k].running;
+		}
+		if (count > 0 && (site->nice > 0 || running > site->limits.cpus ||
+				  view->memory_bytes > idle_bytes + site->limits.memory_bytes / 2))
+			return true;
+	}
+	return false;
+}
+
+void limits_judge(struct server_view *view)
+{
+	view->no_temporary_tables =
+		view->disk != DISK_WELL && (view->no_temporary_tables || view->ibtmp_growth > 0);
+	charge_shared_files(view);
+	judge_logins(view);
+	for (size_t i = 0; i < view->site_count; i++) {
+		judge_size(view, &view->site[i]);
+		judge_sessions(view, &view->site[i]);
+		judge_loan(view, &view->site[i]);
+	}
+}
+
+static unsigned long long mib(uint64_t bytes)
+{
+	return (bytes + MIB - 1) / MIB;
+}
+
+/* Begins the next part of the alarm. */
+static FILE *part(FILE *to, const char *subject)
+{
+	fprintf(to, "%s%s", ftell(to) == 0 ? "database: " : "; ", subject);
+	return to;
+}
+
+static void print_size(const struct server_view *view, const struct watched_site *site, FILE *to)
+{
+	const char *name = limits_site_name(site);
+	const uint64_t size = size_of(site), limit = site->limits.size_bytes;
+
+	if (size > size_allowed(site))
+		fprintf(part(to, name), " is over database-size (%lluM) and cannot write",
+			mib(limit));
+	else if (!(site->privileges & MAY_GROW) && view->disk == DISK_LOW)
+		fputs(" has grown on the low disk and cannot write", part(to, name));
+	else if (size > limit)
+		fprintf(part(to, name),
+			" is over database-size (%lluM) since the upgrade, and may grow to %lluM",
+			mib(limit), mib(site->allowance));
+	else if (size > limit / 10 * 9 && size > size_allowed(site) / 10 * 9)
+		fprintf(part(to, name), " has used 90 %% of database-size (%lluM)", mib(limit));
+	if (site->ibtmp_bytes > temporary_allowed(site))
+		fprintf(part(to, name),
+			" went over database-size (%lluM) with temporary tables and can create no "
+			"more",
+			mib(limit));
+}
+
+static void print_excess(const struct watched_site *site, enum excess excess, FILE *to)
+{
+	const struct database_limits *limits = &site->limits;
+
+	switch (excess) {
+	case EXCESS_CONNECTIONS:
+		fprintf(to, " reached database-connections (%u)", limits->connections);
+		break;
+	case EXCESS_EVENTS:
+		fprintf(to,
+			" had more events than database-connections (%u): the newest are disabled",
+			limits->connections);
+		break;
+	case EXCESS_CPUS:
+		fprintf(to,
+			" runs more queries than database-cpus (%u): they have a lower priority",
+			limits->cpus);
+		break;
+	case EXCESS_MEMORY:
+		fprintf(to, " went over database-memory (%lluM): connections killed",
+			mib(limits->memory_bytes));
+		break;
+	case EXCESS_TIME:
+		fprintf(to, " went over database-time (%us): connections killed",
+			limits->time_ms / 1000);
+		break;
+	case EXCESS_TEMPORARY:
+		fprintf(to,
+			" went over database-size (%lluM) with temporary data: connections killed",
+			mib(limits->size_bytes));
+		break;
+	case EXCESS_DISK:
+	case EXCESSES:
+		fputs(" ran long statements while the disk ran out: connections killed", to);
+		break;
+	}
+}
+
+void limits_print_alarm(const struct server_view *view, FILE *to)
+{
+	if (view->disk == DISK_FULL)
+		part(to,
+		     "the disk is full: sites can only read, delete and drop until there is room");
+	else if (view->disk == DISK_LOW)
+		part(to, "the disk is low: databases cannot grow");
+	if (view->now_ms < view->flood_until_ms)
+		part(to, "a site opens many connections and does not log in");
+	for (size_t i = 0; i < view->site_count; i++) {
+		const struct watched_site *site = &view->site[i];
+		print_size(view, site, to);
+		if (site->loan.state == LOAN_STUCK)
+			fputs(" has a scratch database that cannot be dropped: see the log",
+			      part(to, limits_site_name(site)));
+		for (enum excess excess = 0; excess < EXCESSES; excess++)
+			if (view->now_ms < site->excess_until_ms[excess])
+				print_excess(site, excess, part(to, limits_site_name(site)));
+	}
+}

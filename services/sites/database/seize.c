@@ -1,0 +1,91 @@
+#include "services/sites/database/seize.h"
+
+#include <string.h>
+
+#include "services/sites/database/accounts.h"
+#include "src/base/log.h"
+
+/*
+ * A session can set the password until it has ended, and must first roll its transaction back.
+ * A client that is logging in only claims its user name. 1094: the session has just ended.
+ */
+#define END_SESSIONS                                                                            \
+	"BEGIN NOT ATOMIC DECLARE seen, quiet INT DEFAULT 0; "                                  \
+	"DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; "                                         \
+	"WHILE quiet < 2 DO ALTER USER '%s' IDENTIFIED BY '%s'; SET seen = 0; "                 \
+	"FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE USER = BINARY '%s' AND " \
+	"(HOST = '%%' OR COMMAND NOT IN ('Connect', 'Change user'))) DO "                       \
+	"SET seen = 1; KILL s.ID; END FOR; "                                                    \
+	"SET quiet = IF(seen, 0, quiet + 1); DO SLEEP(seen / 3); END WHILE; END//\n"
+
+/* Without autocommit, LOCK TABLES also takes InnoDB's lock. 1205 is its timeout. */
+#define IS_LOCKED                                                                \
+	"SET autocommit = 0, innodb_lock_wait_timeout = 1//\n"                   \
+	"BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1205 SELECT 1; "              \
+	"DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; "                  \
+	"FOR t IN (SELECT TABLE_NAME AS name FROM information_schema.TABLES "    \
+	"WHERE TABLE_SCHEMA = '%s' AND ENGINE = 'InnoDB') DO EXECUTE IMMEDIATE " \
+	"CONCAT('LOCK TABLES `%s`.`', REPLACE(t.name, '`', '``'), '` WRITE'); END FOR; END//\n"
+
+int seize_database(const struct database *database)
+{
+	const char *name = database->name;
+	const struct account_scope scope = accounts_scope(name);
+
+	/* GRANT ALL would let events start for a moment. */
+	return (int)client_execute(
+		database->socket,
+		"GRANT INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE, ALTER, TRIGGER "
+		"ON %s TO '%s'//\nREVOKE EVENT ON %s FROM '%s'//\n" END_SESSIONS
+		"IF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
+		"SCHEMA_NAME = '%s') THEN CREATE DATABASE IF NOT EXISTS `%s`; END IF//\n",
+		scope.text, name, scope.text, name, name, database->password, name, name, name);
+}
+
+/* Returns their number. One that still has a connection cannot be rolled back, and stays. */
+static long visit_prepared(const char *socket, bool roll_back)
+{
+	struct client client;
+	char line[512];
+	long count = 0;
+	int answered = 0;
+
+	if (client_open(&client, socket) < 0)
+		return -1;
+	fputs("XA RECOVER FORMAT = 'SQL';\nSELECT '';\n", client.to);
+	for (; (answered = client_answer(&client, line, sizeof(line), -1, -1)) > 0 && *line;
+	     count++) {
+		/* The server writes a name in hexadecimal unless all its characters are plain. */
+		const char *name = strrchr(line, '\t');
+		if (roll_back && name &&
+		    client_execute(socket, "XA ROLLBACK %s//\n", name + 1) == 0)
+			log_warnx("rolled back the prepared XA transaction %s", name + 1);
+	}
+	client_close(&client);
+	return answered > 0 ? count : -1;
+}
+
+int seize_prepared(const struct database *database, bool all)
+{
+	const char *socket = database->socket, *name = database->name;
+	const long prepared = visit_prepared(socket, false);
+	const long locked =
+		prepared <= 0 ? prepared : client_execute(socket, IS_LOCKED, name, name);
+
+	if (locked <= 0)
+		return (int)locked;
+	if (prepared == 1 || all)
+		return visit_prepared(socket, true) < 0 ? -1 : 0;
+	log_warnx("one of %ld prepared XA transactions locks the database; --force rolls back all "
+		  "that have no connection, also those of other sites",
+		  prepared);
+	return -1;
+}
+
+int seize_end(const struct database *database)
+{
+	return (int)client_execute(database->socket,
+				   "DROP ROLE IF EXISTS `" LOAD_ROLE "%s`//\n"
+				   "ALTER USER IF EXISTS '%s' IDENTIFIED BY '%s'//\n",
+				   database->name, database->name, database->password);
+}

@@ -1,0 +1,25 @@
+/*
+ * Takes a database from its site, so that a restore can replace it. Suspending the site is not
+ * enough: its events run in the server, and another site may know its password.
+ *
+ * These functions return -1 with a message printed.
+ */
+#ifndef SUPERVISOR_SERVICES_DATABASE_SEIZE_H
+#define SUPERVISOR_SERVICES_DATABASE_SEIZE_H
+
+#include "services/sites/database/client.h"
+
+/*
+ * Gives the user the password of `database`, which must be a new one, and the privileges to load,
+ * except EVENT. Ends its connections and running events. Creates the database if it was dropped.
+ */
+int seize_database(const struct database *database);
+/*
+ * A prepared XA transaction keeps its locks without a connection, and the server does not tell whose
+ * it is. If the seized database is locked, this rolls back the only one; with `all`, each of several.
+ */
+int seize_prepared(const struct database *database, bool all);
+/* Gives the user the password of `database`. database-limits@ returns EVENT (limits.h). */
+int seize_end(const struct database *database);
+
+#endif

@@ -1,0 +1,248 @@
+#include "services/sites/database/survey.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "services/sites/database/accounts.h"
+#include "services/sites/database/name.h"
+#include "services/sites/database/scratch.h"
+
+#define LINE_BYTES 2048
+#define END	   "SELECT ''//\n"
+
+/* Each line begins with its kind, or with the number of a session. */
+#define ACCOUNTS                                                                                \
+	"SELECT 'account', User, Insert_priv = 'Y', Alter_priv = 'Y', Create_tmp_table_priv = " \
+	"'Y', Event_priv = 'Y', "                                                               \
+	"COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "           \
+	"mysql.global_priv USING (Host, User) WHERE Host = '%' AND REPLACE(Db, '\\\\', '') = "  \
+	"User//\n"                                                                              \
+	"SELECT 'role', User FROM mysql.global_priv WHERE Host = ''//\n"                        \
+	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
+	"LENGTH(comment) + 1024), 0 FROM mysql.proc GROUP BY db//\n"                            \
+	"SELECT 'programs', db, SUM(2 * LENGTH(body) + 1024), SUM(status = 'ENABLED') FROM "    \
+	"mysql.event GROUP BY db//\n" END
+
+#define SESSIONS                                                                                  \
+	"SHOW PROCESSLIST//\n"                                                                    \
+	"SELECT 'transaction', trx_mysql_thread_id, GREATEST(TIMESTAMPDIFF(SECOND, trx_started, " \
+	"NOW()), 0), trx_rows_modified, trx_id <> 0 FROM information_schema.INNODB_TRX//\n"       \
+	"SELECT 'undo', COUNT * @@innodb_page_size FROM information_schema.INNODB_METRICS WHERE " \
+	"NAME = 'trx_rseg_current_size'//\n"                                                      \
+	"SHOW GLOBAL STATUS LIKE 'Memory_used'//\n" END
+
+#define THREADS \
+	"SELECT ID, TID, GREATEST(MEMORY_USED, 0) FROM information_schema.PROCESSLIST//\n" END
+
+static struct watched_site *site_called(struct server_view *view, const char *name)
+{
+	static size_t last; /* accounts mostly come in the order of the sites */
+
+	for (size_t i = 0; *name && i < view->site_count; i++) {
+		last = (last + 1) % view->site_count;
+		if (strcmp(view->site[last].name, name) == 0)
+			return &view->site[last];
+	}
+	return NULL;
+}
+
+/* A site that was removed, or has lost `database = yes`, still has its password and its events. */
+static struct watched_site *site_of_account(struct server_view *view, const char *name)
+{
+	struct watched_site *site = site_called(view, name);
+	const size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-");
+
+	if (site || view->site_count == WATCHED_MAX || name[length] || length >= sizeof(site->name))
+		return site;
+	site = &view->site[view->site_count++];
+	*site = (struct watched_site){.limits = view->default_limits};
+	memcpy(site->name, name, length);
+	return site;
+}
+
+/* A routine or event whose definer is the role of a load runs under that name. */
+static const char *without_role(const char *user)
+{
+	return strncmp(user, LOAD_ROLE, strlen(LOAD_ROLE)) == 0 ? user + strlen(LOAD_ROLE) : user;
+}
+
+/* False: the line is not about a scratch database. */
+static bool read_scratch(struct server_view *view, const char *line)
+{
+	char kind[16], name[256] = "";
+	uint64_t borrower = 0, bytes = 0;
+	unsigned events = 0;
+
+	sscanf(line, "%15s %255s %" SCNu64 " %u", kind, name, &bytes, &events);
+	const char *of = scratch_site(without_role(name), &borrower);
+	if (!of)
+		return false;
+	struct watched_site *site = borrower ? site_called(view, of) : NULL;
+	if (site && site->loan.state == LOAN_NONE) /* an earlier process has lent it */
+		site->loan = (struct loan){.state = LOAN_OPEN, .borrower = borrower};
+	if (strcmp(kind, "programs") != 0)
+		return true;
+	view->trial_has_events |= events > 0;
+	if (site)
+		site->loan.program_bytes += bytes;
+	return true;
+}
+
+static void read_account(struct server_view *view, const char *line, bool found[])
+{
+	char name[LINE_BYTES];
+	unsigned grow, alter, temporary, event, count;
+	uint64_t bytes;
+	struct watched_site *site;
+
+	if (read_scratch(view, line))
+		return;
+	if (sscanf(line, "account %255s %u %u %u %u %u", name, &grow, &alter, &temporary, &event,
+		   &count) == 6 &&
+	    (site = site_of_account(view, name))) {
+		site->granted = grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY |
+				event * MAY_EVENT;
+		site->granted_connections = count;
+		found[site - view->site] = true;
+	} else if (sscanf(line, "programs %255s %" SCNu64 " %u", name, &bytes, &count) == 3 &&
+		   (site = site_called(view, name))) {
+		site->program_bytes += bytes;
+		site->events += count;
+	}
+}
+
+static int find_names(struct client *client, int stop, struct server_view *view)
+{
+	struct server_names names = {0};
+	bool unnamed = false;
+
+	for (size_t i = 0; i < view->site_count; i++)
+		unnamed |= !*view->site[i].name && view->site[i].share;
+	if (!unnamed)
+		return 1;
+	fputs("DELIMITER ;\n", client->to);
+	const int answered = name_set_ask(&names.users, client, NAME_USERS, stop);
+	fputs("DELIMITER //\n", client->to);
+	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		if (!*site->name && site->share)
+			name_choose(site->share->name, true, &names, site->name);
+	}
+	server_names_free(&names);
+	return answered;
+}
+
+int survey_accounts(struct client *client, int stop, struct server_view *view)
+{
+	bool found[WATCHED_MAX] = {false};
+	char line[LINE_BYTES];
+	int answered = find_names(client, stop, view);
+
+	for (size_t i = 0; i < view->site_count; i++)
+		view->site[i].loan.program_bytes = view->site[i].program_bytes =
+			view->site[i].events = 0;
+	fputs(ACCOUNTS, client->to);
+	while (answered > 0 &&
+	       (answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
+		       0 &&
+	       *line)
+		read_account(view, line, found);
+	for (size_t i = 0; i < view->site_count; i++)
+		if (!found[i])
+			view->site[i].name[0] = '\0';
+	return answered;
+}
+
+static void read_session(struct server_view *view, char *line)
+{
+	enum { ID, USER, HOST, DATABASE, COMMAND, SECONDS, STATE, STATEMENT, FIELDS };
+	const char *field[FIELDS];
+	uint64_t borrower = 0;
+
+	for (size_t i = 0; i < FIELDS; i++)
+		field[i] = line ? strsep(&line, "\t") : "";
+	struct session s = {
+		.id = strtoull(field[ID], NULL, 10),
+		.statement_ms = strtoull(field[SECONDS], NULL, 10) * 1000,
+		.running = strcmp(field[COMMAND], "Sleep") != 0,
+		/* The host of its definer. A role has none. */
+		.event = strcmp(field[HOST], "%") == 0 || !*field[HOST],
+		.borrows = strcmp(field[STATEMENT], SCRATCH_REQUEST) == 0,
+		.local = strcmp(field[HOST], "localhost") == 0,
+	};
+	/* A client that is logging in has the user name that it claims. */
+	const bool logs_in = !s.event && (strcmp(field[COMMAND], "Connect") == 0 ||
+					  strcmp(field[COMMAND], "Change user") == 0);
+	const char *user = without_role(field[USER]), *tried = scratch_site(user, &borrower);
+	if (tried)
+		s.trial = borrower ? TRIAL_OF_OWNER : TRIAL_OF_ROOT;
+	s.site = logs_in ? NULL : site_called(view, tried ? tried : user);
+	if ((s.site || logs_in) && strcmp(field[COMMAND], "Killed") != 0 &&
+	    view->session_count < SESSIONS_MAX)
+		view->session[view->session_count++] = s;
+}
+
+static struct session *session_numbered(struct server_view *view, uint64_t id)
+{
+	for (size_t i = 0; i < view->session_count; i++)
+		if (view->session[i].id == id)
+			return &view->session[i];
+	return NULL;
+}
+
+static void read_transaction(struct server_view *view, const char *line)
+{
+	uint64_t id, seconds, rows;
+	unsigned writes;
+	struct session *s;
+
+	if (sscanf(line, "transaction %" SCNu64 " %" SCNu64 " %" SCNu64 " %u", &id, &seconds, &rows,
+		   &writes) != 4 ||
+	    !(s = session_numbered(view, id)))
+		return;
+	s->in_transaction = true;
+	s->writes = writes;
+	s->transaction_ms = seconds * 1000;
+	s->rows_modified = rows;
+}
+
+int survey_sessions(struct client *client, int stop, struct server_view *view)
+{
+	char line[LINE_BYTES];
+	int answered;
+
+	view->session_count = 0;
+	fputs(SESSIONS, client->to);
+	while ((answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
+		       0 &&
+	       *line) {
+		if (isdigit((unsigned char)*line))
+			read_session(view, line);
+		else if (sscanf(line, "undo %" SCNu64, &view->undo_bytes) != 1 &&
+			 sscanf(line, "Memory_used %" SCNu64, &view->memory_bytes) != 1)
+			read_transaction(view, line);
+	}
+	return answered;
+}
+
+int survey_threads(struct client *client, int stop, struct server_view *view)
+{
+	char line[LINE_BYTES];
+	uint64_t id, memory;
+	struct session *s;
+	int answered, thread;
+
+	fputs(THREADS, client->to);
+	while ((answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
+		       0 &&
+	       *line) {
+		if (sscanf(line, "%" SCNu64 " %d %" SCNu64, &id, &thread, &memory) != 3 ||
+		    !(s = session_numbered(view, id)))
+			continue;
+		s->thread = thread;
+		s->memory_bytes = memory;
+	}
+	return answered;
+}

@@ -1,0 +1,150 @@
+#include "services/sites/database/usage.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "services/sites/database/folder_sizes.h"
+#include "services/sites/database/scratch.h"
+#include "src/base/log.h"
+#include "src/base/replace.h"
+
+/* The time in each look for files that were never measured. */
+#define MEASURE_MS 50
+#define URGENT_MS  500 /* while the disk is low, or a site may wait for its privileges */
+
+/* Two for each site in the view: its database, and its loan. */
+static struct folder_size folders[2 * WATCHED_MAX];
+
+uint64_t usage_of_file(const char *directory, const char *name)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/files/%s", directory, name);
+	return folder_file_bytes(AT_FDCWD, path);
+}
+
+static void follow(struct folder_size *folder, const char *directory, const char *name)
+{
+	char path[PATH_MAX], encoded[5 * sizeof(struct scratch_name)] = "";
+
+	/* As the server encodes a name for the filesystem. */
+	for (size_t used = 0; *name; name++)
+		used += (size_t)snprintf(encoded + used, sizeof(encoded) - used,
+					 strchr(".-", *name) ? "@%04x" : "%c", *name);
+	snprintf(path, sizeof(path), "%s/files/%s", directory, encoded);
+	folder_size_follow(folder, *encoded ? path : "");
+}
+
+/* The name of a query's temporary table has the id of its connection. */
+static void add_temporary_tables(const char *directory, struct server_view *view)
+{
+	char path[PATH_MAX];
+	uint64_t id;
+
+	snprintf(path, sizeof(path), "%s/temporary", directory);
+	DIR *dir = opendir(path);
+	for (struct dirent *entry; dir && (entry = readdir(dir));) {
+		if (sscanf(entry->d_name, "#sql-temptable-%*x-%" SCNx64, &id) != 1)
+			continue;
+		for (size_t i = 0; i < view->session_count; i++)
+			if (view->session[i].id == id && view->session[i].site)
+				view->session[i].site->temporary_bytes +=
+					folder_file_bytes(dirfd(dir), entry->d_name);
+	}
+	if (dir)
+		closedir(dir);
+}
+
+static bool is_in_use(const struct server_view *view, const struct watched_site *site)
+{
+	bool used = !site->rests || site->events > 0;
+
+	for (size_t i = 0; !used && i < view->session_count; i++)
+		used = view->session[i].site == site;
+	return used;
+}
+
+static void follow_loan(struct folder_size *folder, const char *directory,
+			const struct watched_site *site)
+{
+	if (site->loan.state != LOAN_NONE)
+		follow(folder, directory, scratch_lent_name(site->name, site->loan.borrower).text);
+}
+
+void usage_measure(const char *directory, struct server_view *view)
+{
+	bool urgent = view->disk != DISK_WELL;
+
+	for (size_t i = 0; i < view->site_count; i++) {
+		if (is_in_use(view, &view->site[i]))
+			follow(&folders[2 * i], directory, view->site[i].name);
+		follow_loan(&folders[2 * i + 1], directory, &view->site[i]);
+		urgent |= folders[2 * i].partial && !(view->site[i].granted & MAY_GROW);
+	}
+	folder_sizes_update(folders, 2 * view->site_count, urgent ? URGENT_MS : MEASURE_MS);
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		site->table_bytes = folders[2 * i].innodb + folders[2 * i].other_engines;
+		site->temporary_bytes = folders[2 * i].temporary;
+		site->partial = folders[2 * i].partial;
+		const struct folder_size *lent = &folders[2 * i + 1];
+		if (site->loan.state != LOAN_NONE)
+			site->loan.table_bytes =
+				lent->innodb + lent->other_engines + lent->temporary;
+	}
+	if (view->session_count > 0)
+		add_temporary_tables(directory, view);
+}
+
+static void grant_allowances(const char *directory, struct server_view *view, const char *path)
+{
+	const struct replace_options options = {.mode = 0666, .sync = true};
+	char *text = NULL;
+	size_t size = 0;
+	FILE *file = open_memstream(&text, &size);
+
+	for (size_t i = 0; i < view->site_count; i++)
+		follow(&folders[2 * i], directory, view->site[i].name);
+	folder_sizes_update(folders, 2 * view->site_count, UINT32_MAX);
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		/* The conversion to InnoDB makes a table about 3 times larger. */
+		const uint64_t doubled =
+			2 * (folders[2 * i].innodb + 3 * folders[2 * i].other_engines +
+			     site->program_bytes);
+		if (doubled <= site->limits.size_bytes)
+			continue;
+		site->allowance = doubled;
+		if (file)
+			fprintf(file, "%s %" PRIu64 "\n", limits_site_name(site), doubled);
+	}
+	if (!file || fclose(file) != 0 || replace_file(AT_FDCWD, path, text, size, &options) < 0)
+		log_warn("write %s", path);
+	free(text);
+}
+
+void usage_load_allowances(const char *directory, struct server_view *view)
+{
+	char path[PATH_MAX], name[DATABASE_NAME_BYTES];
+	uint64_t bytes;
+
+	snprintf(path, sizeof(path), "%s/allowances", directory);
+	FILE *file = fopen(path, "re");
+	if (!file) {
+		if (errno != ENOENT)
+			log_warn("read %s", path);
+		grant_allowances(directory, view, path);
+		return;
+	}
+	while (fscanf(file, "%32s %" SCNu64, name, &bytes) == 2)
+		for (size_t i = 0; i < view->site_count; i++)
+			if (strcmp(limits_site_name(&view->site[i]), name) == 0)
+				view->site[i].allowance = bytes;
+	fclose(file);
+}

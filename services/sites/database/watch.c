@@ -1,0 +1,337 @@
+#include "services/sites/database/watch.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <sys/sysinfo.h>
+
+#include "services/sites/database/accounts.h"
+#include "services/sites/database/feature.h"
+#include "services/sites/database/loan.h"
+#include "services/sites/database/reserve.h"
+#include "services/sites/database/scratch.h"
+#include "services/sites/database/survey.h"
+#include "services/sites/database/usage.h"
+#include "src/base/clock.h"
+#include "src/base/log.h"
+#include "src/service/notify_message.h"
+#include "src/worker/worker.h"
+#include "src/worker/metrics.h"
+#include "src/site/visits.h"
+
+#define IDLE_MS	    1000
+#define BUSY_MS	    200 /* between two looks while a site's statement runs */
+#define VISITS_MS   3000
+#define UNSEEN	    3
+#define ACCOUNTS_MS 10000
+#define TAKEOVER_MS 2000 /* in which the pages that wait for the server need the machine */
+
+/* What a site has done meanwhile, such as closing the connection, must not end the client. */
+#define TOLERANT "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; "
+
+static const struct {
+	unsigned group;
+	const char *privileges;
+} groups[] = {
+	{MAY_GROW, "INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE"},
+	{MAY_ALTER, "ALTER, TRIGGER"},
+	{MAY_EVENT, "EVENT"},
+	{MAY_TEMPORARY, "CREATE TEMPORARY TABLES"},
+};
+
+struct watcher {
+	const char *socket, *directory;
+	int signals;
+	struct client client;
+	const struct cluster *cluster;
+	struct visits visits;
+	uint64_t visits_ms;
+	struct server_view view;
+	uint64_t accounts_ms;		     /* when they were last read */
+	uint64_t ibtmp_bytes, program_bytes; /* at the last look */
+	int nice[WATCHED_MAX];		     /* likewise */
+	uint64_t idle_bytes;		     /* the least memory that the server has had */
+	bool has_allowances;
+	char alarm[ALARM_BYTES];
+};
+
+static void set_privileges(FILE *to, struct watched_site *site)
+{
+	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
+		const bool may = site->privileges & groups[i].group;
+		if (may == ((site->granted & groups[i].group) != 0))
+			continue;
+		fprintf(to, "%s %s ON ", may ? "GRANT" : "REVOKE", groups[i].privileges);
+		fputs(accounts_scope(site->name).text, to);
+		fprintf(to, " %s '%s'//\n", may ? "TO" : "FROM", site->name);
+	}
+	/* An open connection keeps the privileges that it had. */
+	if (site->granted & ~site->privileges)
+		fprintf(to, TOLERANT "KILL USER '%s'@'%%'; END//\n", site->name);
+	site->granted = site->privileges;
+}
+
+/* The server starts a thread for each event that is due, without a limit. ALTER EVENT without a
+ * definer would make root the definer. */
+static void disable_newest_events(FILE *to, struct watched_site *site)
+{
+	fprintf(to,
+		TOLERANT "FOR e IN (SELECT name FROM mysql.event WHERE db = '%s' AND status = "
+			 "'ENABLED' ORDER BY created DESC LIMIT %u) DO EXECUTE IMMEDIATE CONCAT("
+			 "'ALTER DEFINER = `%s` EVENT `%s`.`', REPLACE(e.name, '`', '``'), "
+			 "'` DISABLE'); END FOR; END//\n",
+		site->name, site->events - site->limits.connections, site->name, site->name);
+	site->events = site->limits.connections;
+}
+
+/* That thread also starts for an event that may not run. */
+static void disable_trial_events(FILE *to, struct server_view *view)
+{
+	fputs(TOLERANT "FOR e IN (SELECT db, name FROM mysql.event WHERE status = 'ENABLED' AND "
+		       "db RLIKE '^" SCRATCH_PREFIX
+		       "') DO EXECUTE IMMEDIATE CONCAT('ALTER DEFINER = `', "
+		       "e.db, '` EVENT `', e.db, '`.`', REPLACE(e.name, '`', '``'), '` DISABLE'); "
+		       "END FOR; END//\n",
+	      to);
+	view->trial_has_events = false;
+}
+
+static void enforce(struct watcher *w)
+{
+	struct server_view *view = &w->view;
+	FILE *to = w->client.to;
+
+	for (size_t i = 0; i < view->session_count; i++) {
+		const struct session *s = &view->session[i];
+		if (s->kill)
+			fprintf(to, TOLERANT "KILL %" PRIu64 "; END//\n", s->id);
+		/* Each connection has a new thread (thread-cache-size), which ends with it. */
+		if (s->site && s->thread > 0 && (s->site->nice || w->nice[s->site - view->site]) &&
+		    setpriority(PRIO_PROCESS, (id_t)s->thread, s->site->nice) < 0 && errno != ESRCH)
+			log_warn("%s: set the priority of thread %d", s->site->name, s->thread);
+	}
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		w->nice[i] = site->nice;
+		if (!*site->name)
+			continue;
+		set_privileges(to, site);
+		if (site->granted_connections != site->limits.connections)
+			fprintf(to, "ALTER USER '%s' WITH MAX_USER_CONNECTIONS %u//\n", site->name,
+				site->limits.connections);
+		site->granted_connections = site->limits.connections;
+		if (site->events > site->limits.connections)
+			disable_newest_events(to, site);
+		loan_advance(w->socket, site);
+	}
+	if (view->trial_has_events)
+		disable_trial_events(to, view);
+}
+
+static void set_alarm(struct watcher *w, const char *text)
+{
+	if (strcmp(text, w->alarm) == 0)
+		return;
+	snprintf(w->alarm, sizeof(w->alarm), "%s", text);
+	log_warnx("%s", *text ? strchr(text, ' ') + 1 : "all sites are within their limits");
+	worker_alarm(text, false);
+}
+
+static void publish(const struct server_view *view)
+{
+	metrics_begin();
+	metrics_put("database_memory_bytes", view->memory_bytes);
+	for (const struct watched_site *site = view->site; site < view->site + view->site_count;
+	     site++) {
+		uint64_t connections = 0, running = 0;
+		if (!site->share || site->rests)
+			continue;
+		for (size_t i = 0; i < view->session_count; i++) {
+			connections += view->session[i].site == site;
+			running += view->session[i].site == site && view->session[i].running;
+		}
+		metrics_put_site("database_queries", site->share->name, running);
+		if (!site->partial)
+			metrics_put_site("database_bytes", site->share->name, site->table_bytes);
+		metrics_put_site("database_connections", site->share->name, connections);
+	}
+	metrics_publish();
+}
+
+static void report(struct watcher *w)
+{
+	char text[ALARM_BYTES] = "";
+	FILE *to = fmemopen(text, sizeof(text) - 1, "w");
+
+	if (!to)
+		return;
+	publish(&w->view);
+	limits_print_alarm(&w->view, to);
+	fclose(to);
+	set_alarm(w, text);
+}
+
+static uint64_t growth(uint64_t before, uint64_t now)
+{
+	return before > 0 && now > before ? now - before : 0;
+}
+
+/* Accounts seldom change, but stored programs can fill the disk as tables can. */
+static int read_accounts(struct watcher *w)
+{
+	const uint64_t programs = usage_of_file(w->directory, "mysql/proc.MAD") +
+				  usage_of_file(w->directory, "mysql/event.MAD");
+	bool due = programs != w->program_bytes || w->view.now_ms - w->accounts_ms >= ACCOUNTS_MS;
+
+	for (size_t i = 0; i < w->view.site_count; i++)
+		due |= !*w->view.site[i].name && w->view.site[i].share;
+	if (!due)
+		return 1;
+	w->program_bytes = programs;
+	w->accounts_ms = w->view.now_ms;
+	return survey_accounts(&w->client, w->signals, &w->view);
+}
+
+static int read_threads(struct watcher *w)
+{
+	struct server_view *view = &w->view;
+
+	if (view->session_count == 0 || view->memory_bytes < w->idle_bytes)
+		w->idle_bytes = view->memory_bytes;
+	/* On a full disk the server would wait for room for its answer. */
+	if (view->free_bytes < MIB || !limits_need_threads(view, w->idle_bytes))
+		return 1;
+	return survey_threads(&w->client, w->signals, view);
+}
+
+static void plan_visits(struct watcher *w)
+{
+	if (w->view.now_ms < w->visits_ms + VISITS_MS)
+		return;
+	w->visits_ms = w->view.now_ms;
+	visits_plan(&w->visits, w->cluster, UNSEEN);
+	for (size_t i = 0; i < w->view.site_count; i++) {
+		struct watched_site *site = &w->view.site[i];
+		/* One that has lost privileges must not get them back unmeasured. */
+		site->rests = site->share && site->granted == MAY_ALL &&
+			      !w->visits.due[site->share - w->cluster->share];
+	}
+}
+
+/* Returns as client_answer(). */
+static int look(struct watcher *w)
+{
+	struct server_view *view = &w->view;
+	const uint64_t free_before = view->free_bytes, undo_before = view->undo_bytes,
+		       ibtmp_before = w->ibtmp_bytes;
+	char line[8];
+
+	view->now_ms = clock_now_ms(CLOCK_MONOTONIC);
+	reserve_keep(w->directory, view);
+	int answered = read_accounts(w);
+	if (answered > 0)
+		answered = survey_sessions(&w->client, w->signals, view);
+	if (answered > 0)
+		answered = read_threads(w);
+	if (answered <= 0)
+		return answered;
+	if (!w->has_allowances)
+		usage_load_allowances(w->directory, view);
+	w->has_allowances = true;
+	plan_visits(w);
+	usage_measure(w->directory, view);
+	w->ibtmp_bytes = usage_of_file(w->directory, "ibtmp1");
+	view->ibtmp_growth = growth(ibtmp_before, w->ibtmp_bytes);
+	view->undo_growth = growth(undo_before, view->undo_bytes);
+	view->disk_growth = free_before > view->free_bytes ? free_before - view->free_bytes : 0;
+	limits_judge(view);
+	enforce(w);
+	fputs("SELECT ''//\n", w->client.to);
+	answered = client_answer(&w->client, line, sizeof(line), w->signals, SURVEY_PATIENCE_MS);
+	if (answered > 0)
+		report(w);
+	return answered;
+}
+
+static bool is_stopped(int signals, int ms)
+{
+	struct pollfd wait = {.fd = signals, .events = POLLIN};
+
+	return poll(&wait, 1, ms) > 0;
+}
+
+static int pause_ms(const struct server_view *view)
+{
+	for (size_t i = 0; i < view->session_count; i++)
+		if (view->session[i].running || view->session[i].trial)
+			return BUSY_MS;
+	return view->disk == DISK_WELL ? IDLE_MS : BUSY_MS;
+}
+
+/* One connection, to its end: 0 if told to stop. */
+static int watch_server(struct watcher *w)
+{
+	if (client_open(&w->client, w->socket) < 0)
+		return -1;
+	fputs("SET NAMES utf8mb4, lock_wait_timeout = 2;\nDELIMITER //\n", w->client.to);
+	w->program_bytes = 0; /* so the accounts are read again */
+	while (look(w) > 0 && !is_stopped(w->signals, pause_ms(&w->view)))
+		;
+	/* The server waits for this at its own end, and the next server for that. */
+	kill(w->client.pid, SIGKILL);
+	client_close(&w->client);
+	return is_stopped(w->signals, 0) ? 0 : -1;
+}
+
+static int load_sites(struct watcher *w)
+{
+	struct worker_context context;
+	struct sysinfo machine;
+	struct statvfs disk;
+
+	worker_load(&context);
+	w->cluster = context.cluster;
+	if (statvfs(w->directory, &disk) < 0 || sysinfo(&machine) < 0) {
+		log_warn("measure %s and the memory", w->directory);
+		return -1;
+	}
+	const uint64_t size = (uint64_t)disk.f_blocks * disk.f_frsize,
+		       memory = (uint64_t)machine.totalram * machine.mem_unit;
+	w->view.default_limits =
+		limits_of(context.cluster, &(struct cluster_share){0}, size, memory);
+	for (size_t i = 0; i < context.cluster->share_count; i++) {
+		const struct cluster_share *share = &context.cluster->share[i];
+		if (database_site(share)->enabled)
+			w->view.site[w->view.site_count++] = (struct watched_site){
+				.share = share,
+				.limits = limits_of(context.cluster, share, size, memory)};
+	}
+	return 0;
+}
+
+int watch(const char *socket, const char *directory)
+{
+	static struct watcher w;
+	const bool stood_by = worker_gate() >= 0;
+
+	worker_await_start();
+	w.socket = socket;
+	w.directory = directory;
+	w.signals = worker_stop_signals();
+	if (w.signals < 0)
+		return -1;
+	worker_ready();
+	if (stood_by && is_stopped(w.signals, TAKEOVER_MS))
+		return 0;
+	if (load_sites(&w) < 0)
+		return -1;
+	/* What fails here is tried again here: the address does not move for it. */
+	while (watch_server(&w) < 0 && !is_stopped(w.signals, IDLE_MS))
+		set_alarm(&w, "database: the sites' limits are not enforced: the server does not "
+			      "answer, or see the log");
+	return 0;
+}

@@ -1,0 +1,12 @@
+#include "services/sites/import/feature.h"
+
+#include "src/cli/verbs.h"
+
+static const struct verb verbs[] = {
+	{"import", cmd_import, "FILE|DIR", "translate a systemd unit or .htaccess file"},
+	{0},
+};
+
+const struct feature import_feature = {
+	.verbs = verbs,
+};

@@ -1,0 +1,409 @@
+/*
+ * Worker `@mail DIR`: gives the relay what the pages have left in DIR/SITE/.mail, for the sites that
+ * this node serves.
+ *
+ * This process only decides whose turn it is, and keeps the limits. It reads nothing that a site or
+ * the relay wrote. A turn (queue.h) is a child that reaches one site's queue and no other file in
+ * DIR; curl (post.h) reaches none. A site has one turn at a time, so a slow one holds up only itself.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "services/sites/mail/count.h"
+#include "services/sites/mail/feature.h"
+#include "services/sites/mail/post.h"
+#include "services/sites/mail/queue.h"
+#include "src/base/clock.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/config/config.h"
+#include "src/process/landlock.h"
+#include "src/service/notify_message.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
+#include "src/worker/worker.h"
+#include "src/worker/metrics.h"
+#include "src/site/visits.h"
+
+#define TURNS_MAX    8	   /* at a time; each has one connection to the relay */
+#define PASS_MS	     5000  /* between two looks for changed queues */
+#define RESCAN_MS    60000 /* of a queue that has not changed, while messages wait */
+#define UNSEEN	     10	   /* resting sites in each pass after a start or a takeover */
+#define PAUSE_MIN_MS 10000
+#define SETTLED_S    2 /* a younger time of a folder may stay the same at its next change */
+
+struct site {
+	const struct cluster_share *config;
+	pid_t pid; /* of its turn; 0: none */
+	int pipe;  /* for that turn's report */
+	struct turn_report last;
+	struct timespec scanned;	    /* the folder's ctime at its last turn */
+	uint64_t due_ms;		    /* of its next turn; 0: when the folder changes */
+	uint64_t pause_ms, paused_until_ms; /* after a turn that failed */
+	struct mail_count count;
+	uint32_t deferred; /* by the relay, since deferred_ms */
+	uint64_t deferred_ms;
+	bool at_limit, count_lost;
+};
+
+struct mailer {
+	const struct cluster *cluster;
+	char password[MAIL_PASSWORD_BYTES];
+	int root, signals;
+	uint64_t started_ms;
+	struct site site[CLUSTER_SHARES_MAX];
+	struct visits visits;
+	unsigned served; /* a bit for each address */
+	size_t next, running;
+	unsigned long taken, refused;
+	bool no_relay; /* by the latest attempt of any site */
+	char alarm[ALARM_BYTES];
+};
+
+/* ---- turns */
+
+/* -1: it has none, or another node serves the site. */
+static int open_queue(const struct mailer *mailer, const struct site *site, struct stat *st)
+{
+	if (!serving_is(site->config->address->name, NULL))
+		return -1;
+	const int top = served_open(mailer->root, site->config->name, O_DIRECTORY);
+	if (top < 0)
+		return -1;
+	const int folder = served_open(top, QUEUE_FOLDER, O_DIRECTORY);
+	close(top);
+	if (folder < 0 || fstat(folder, st) == 0)
+		return folder;
+	close(folder);
+	return -1;
+}
+
+static _Noreturn void run_turn(const struct turn *turn, int folder, int report_pipe)
+{
+	const char *run = getenv("SUPERVISOR_RUN");
+	char marks[PATH_MAX]; /* for serving_is() */
+	const struct landlock_rule rules[] = {{".", LANDLOCK_RENAME},
+					      {marks, LANDLOCK_READ},
+					      {getenv(POST_CA_VARIABLE), LANDLOCK_READ}};
+
+	snprintf(marks, sizeof(marks), "%s/" CLUSTER_COPY, run ? run : "");
+	if (fchdir(folder) < 0 ||
+	    landlock_restrict_to_system(rules, sizeof(rules) / sizeof(rules[0])) < 0)
+		fatal("%s: restrict a process to " QUEUE_FOLDER, turn->site->name);
+	const struct turn_report report = queue_run(turn, folder);
+	_exit(write(report_pipe, &report, sizeof(report)) != sizeof(report));
+}
+
+/*
+ * What the relay defers does not count against the hourly limit, but no site may hammer the relay
+ * with it: after as many deferrals in five minutes its retries stop, after twice as many all stops.
+ */
+static struct turn plan_turn(const struct mailer *mailer, struct site *site)
+{
+	const uint32_t limit = mail_site(site->config)->limit;
+	const uint64_t now_ms = loop_now_ms();
+
+	if (now_ms - site->deferred_ms >= QUEUE_RETRY_MS) {
+		site->deferred = 0;
+		site->deferred_ms = now_ms;
+	}
+	count_load(&site->count, mailer->root, site->config->name, time(NULL));
+	const bool paused = now_ms < site->paused_until_ms || site->deferred >= 2 * limit;
+	return (struct turn){.site = site->config,
+			     .relay = mail_relay(mailer->cluster),
+			     .password = mailer->password,
+			     .attempts = paused ? 0 : count_left(&site->count, limit, time(NULL)),
+			     .retries = site->deferred < limit,
+			     .started_ms = mailer->started_ms,
+			     .stop = mailer->signals};
+}
+
+static void start_turn(struct mailer *mailer, struct site *site)
+{
+	struct stat st;
+	const int folder = open_queue(mailer, site, &st);
+	int ends[2];
+
+	site->due_ms = 0;
+	if (folder < 0)
+		return;
+	site->scanned = st.st_ctime <= time(NULL) - SETTLED_S ? st.st_ctim : (struct timespec){0};
+	const struct turn turn = plan_turn(mailer, site);
+	if (pipe2(ends, O_CLOEXEC) < 0 || (site->pid = fork()) < 0)
+		fatal("%s: start a process", site->config->name);
+	if (site->pid == 0)
+		run_turn(&turn, folder, ends[1]);
+	close(folder);
+	close(ends[1]);
+	site->pipe = ends[0];
+	mailer->running++;
+}
+
+/* Round robin. */
+static void start_turns(struct mailer *mailer)
+{
+	const size_t count = mailer->cluster->share_count;
+
+	for (size_t i = 0; i < count && mailer->running < TURNS_MAX; i++) {
+		struct site *site = &mailer->site[mailer->next];
+		mailer->next = (mailer->next + 1) % count;
+		if (site->pid == 0 && site->due_ms > 0 && site->due_ms <= loop_now_ms())
+			start_turn(mailer, site);
+	}
+}
+
+/* What is refused counts too: a site must not spoil the relay's opinion of all others. */
+static void count_turn(struct mailer *mailer, struct site *site)
+{
+	const struct turn_report *report = &site->last;
+	const struct cluster_share *config = site->config;
+	const bool was_at_limit = site->at_limit;
+
+	mailer->taken += report->taken;
+	mailer->refused += report->refused;
+	site->deferred += report->deferred;
+	if (report->taken + report->refused > 0) {
+		count_add(&site->count, report->taken + report->refused, time(NULL));
+		site->count_lost = count_store(&site->count, mailer->root, config->name) < 0;
+		if (site->count_lost)
+			log_warn("write " COUNT_FOLDER "/%s", config->name);
+	}
+	site->at_limit = mail_site(config)->limit > 0 && report->more &&
+			 count_left(&site->count, mail_site(config)->limit, time(NULL)) == 0;
+	if (site->at_limit && !was_at_limit)
+		log_warnx("%s: its limit of %u an hour is reached: the others wait", config->name,
+			  mail_site(config)->limit);
+}
+
+static void finish_turn(struct mailer *mailer, struct site *site)
+{
+	struct turn_report *report = &site->last;
+	const bool had_failed = report->failed;
+
+	if (read(site->pipe, report, sizeof(*report)) != sizeof(*report))
+		*report = (struct turn_report){.failed = true};
+	close(site->pipe);
+	waitpid(site->pid, NULL, 0);
+	site->pid = 0;
+	mailer->running--;
+	count_turn(mailer, site);
+
+	const uint64_t now_ms = loop_now_ms();
+	const bool progress = report->taken + report->refused + report->deferred > 0;
+	if (report->responded || report->no_relay)
+		mailer->no_relay = report->no_relay;
+	if (report->responded)
+		site->pause_ms = 0;
+	if (report->no_relay || report->failed) {
+		site->pause_ms = MIN(MAX(2 * site->pause_ms, PAUSE_MIN_MS), QUEUE_RETRY_MS);
+		site->paused_until_ms = now_ms + site->pause_ms;
+	}
+	/* A turn in a pause has tried nothing. */
+	report->failed |= had_failed && report->more && !progress;
+	if (now_ms < site->paused_until_ms)
+		site->due_ms = site->paused_until_ms;
+	else if (report->waiting > 0)
+		site->due_ms = report->more && progress ? now_ms : now_ms + RESCAN_MS;
+}
+
+static void plan_visits(struct mailer *mailer)
+{
+	unsigned served = 0;
+
+	for (size_t i = 0; i < mailer->cluster->address_count; i++)
+		served |= (unsigned)serving_is(mailer->cluster->address[i].name, NULL) << i;
+	if (served & ~mailer->served)
+		mailer->visits = (struct visits){0};
+	mailer->served = served;
+	visits_plan(&mailer->visits, mailer->cluster, UNSEEN);
+}
+
+static void find_changed_queues(struct mailer *mailer)
+{
+	plan_visits(mailer);
+	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
+		struct site *site = &mailer->site[i];
+		struct stat st;
+		if (site->pid > 0 || (!mailer->visits.due[i] && site->last.waiting == 0))
+			continue;
+		const int folder = open_queue(mailer, site, &st);
+		if (folder < 0) {
+			*site = (struct site){.config = site->config,
+					      .count = site->count,
+					      .deferred = site->deferred,
+					      .deferred_ms = site->deferred_ms};
+			continue;
+		}
+		close(folder);
+		if (st.st_ctime != site->scanned.tv_sec ||
+		    st.st_ctim.tv_nsec != site->scanned.tv_nsec)
+			site->due_ms = loop_now_ms();
+	}
+}
+
+/* ---- what operators see */
+
+static void add_alarm(char alarm[ALARM_BYTES], const char *site, const char *text)
+{
+	const size_t used = strlen(alarm);
+
+	snprintf(alarm + used, ALARM_BYTES - used, "%s%s%s", used > 0 ? "; " : "mail: ", site,
+		 text);
+}
+
+static void send_status(struct mailer *mailer)
+{
+	char alarm[ALARM_BYTES] = "";
+	unsigned long waiting = 0;
+
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		waiting += mailer->site[i].last.waiting;
+	mailer->no_relay &= waiting > 0;
+	if (mailer->no_relay)
+		add_alarm(alarm, "", "the relay does not take it");
+	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
+		const struct site *site = &mailer->site[i];
+		if (site->at_limit)
+			add_alarm(alarm, site->config->name, " is at its hourly limit");
+		if (site->last.overfull)
+			add_alarm(alarm, site->config->name,
+				  " has too many files in " QUEUE_FOLDER);
+		if (site->last.failed || site->count_lost)
+			add_alarm(alarm, site->config->name, " has a file error, see the log");
+	}
+	if (strcmp(alarm, mailer->alarm) != 0)
+		worker_alarm(alarm, false);
+	memcpy(mailer->alarm, alarm, sizeof(alarm));
+	worker_status("%lu taken, %lu refused, %lu wait%s", mailer->taken, mailer->refused, waiting,
+		      mailer->no_relay ? ": the relay does not take them" : "");
+}
+
+static void publish(const struct mailer *mailer)
+{
+	metrics_begin();
+	metrics_put("mail_sent_total", mailer->taken);
+	metrics_put("mail_refused_total", mailer->refused);
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		if (mailer->visits.due[i] || mailer->site[i].last.waiting > 0)
+			metrics_put_site("mail_waiting", mailer->site[i].config->name,
+					 mailer->site[i].last.waiting);
+	metrics_publish();
+}
+
+/* ---- the main loop */
+
+/* Until a turn ends, or that time. False: the service is to stop. */
+static bool await_turns(struct mailer *mailer, uint64_t until_ms)
+{
+	const uint64_t now_ms = loop_now_ms();
+	struct pollfd wait[TURNS_MAX + 1];
+	struct site *running[TURNS_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < mailer->cluster->share_count && count < TURNS_MAX; i++)
+		if (mailer->site[i].pid) {
+			running[count] = &mailer->site[i];
+			wait[count++] = (struct pollfd){mailer->site[i].pipe, POLLIN, 0};
+		}
+	wait[count] = (struct pollfd){mailer->signals, POLLIN, 0};
+	poll(wait, count + 1, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
+	for (size_t i = 0; i < count; i++)
+		if (wait[i].revents)
+			finish_turn(mailer, running[i]);
+	return worker_order(mailer->signals) != WORKER_STOP;
+}
+
+static void run(struct mailer *mailer)
+{
+	uint64_t pass_ms = 0;
+
+	do {
+		if (loop_now_ms() >= pass_ms) {
+			find_changed_queues(mailer);
+			pass_ms = loop_now_ms() + PASS_MS;
+		}
+		start_turns(mailer);
+		send_status(mailer);
+		publish(mailer);
+	} while (await_turns(mailer, pass_ms));
+
+	/* Each finishes its present message, which would else be sent twice. */
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		if (mailer->site[i].pid > 0)
+			kill(mailer->site[i].pid, SIGTERM);
+	while (mailer->running > 0)
+		await_turns(mailer, loop_now_ms() + PASS_MS);
+}
+
+/* A service file that does not pass the password has to allow reading node.conf. */
+static void load_password(struct mailer *mailer)
+{
+	const char *given = getenv("MAIL_PASSWORD");
+	struct node_identity identity = {0};
+
+	if (!given && mail_relay(mailer->cluster)->user)
+		worker_load_identity(&identity);
+	snprintf(mailer->password, sizeof(mailer->password), "%s",
+		 given ? given : mail_secrets(&identity.secrets)->password);
+	explicit_bzero(&identity, sizeof(identity));
+	unsetenv("MAIL_PASSWORD");
+}
+
+/* Of the service file's right to write in `directory`, only what turns and counts need is kept. */
+static int open_root(const char *directory)
+{
+	char counts[PATH_MAX];
+	const struct landlock_rule rules[] = {{"/", LANDLOCK_READ},
+					      {"/dev/null", LANDLOCK_WRITE},
+					      {directory, LANDLOCK_RENAME},
+					      {counts, LANDLOCK_WRITE},
+					      {metrics_directory(), LANDLOCK_WRITE}};
+	const int root = served_open(AT_FDCWD, directory, O_DIRECTORY);
+
+	if (root < 0)
+		fatal("open %s", directory);
+	snprintf(counts, sizeof(counts), "%s/" COUNT_FOLDER, directory);
+	if (mkdir(counts, 0700) < 0 && errno != EEXIST)
+		log_warn("make %s", counts);
+	if (landlock_restrict(rules, sizeof(rules) / sizeof(rules[0])) < 0)
+		fatal("give up writing in %s", directory);
+	return root;
+}
+
+int mail_worker(int argc, char **argv)
+{
+	static struct mailer mailer;
+	struct worker_context context;
+
+	if (argc != 2 || argv[1][0] != '/') {
+		log_warnx("expected DIRECTORY");
+		return 2;
+	}
+	worker_load(&context);
+	mailer.cluster = context.cluster;
+	if (!mail_relay(mailer.cluster)->url) {
+		log_warnx("found no mail-relay in cluster.conf, expected one");
+		return 1;
+	}
+	load_password(&mailer);
+	mailer.root = open_root(argv[1]);
+	mailer.started_ms = clock_now_ms(CLOCK_REALTIME);
+	mailer.signals = worker_stop_signals();
+	if (mailer.signals < 0)
+		return 1;
+	signal(SIGPIPE, SIG_IGN);
+	for (size_t i = 0; i < mailer.cluster->share_count; i++)
+		mailer.site[i].config = &mailer.cluster->share[i];
+	run(&mailer);
+	return 0;
+}

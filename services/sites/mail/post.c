@@ -1,0 +1,187 @@
+#include "services/sites/mail/post.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/base/subprocess.h"
+#include "src/process/landlock.h"
+
+#define CURL	   "/usr/bin/curl"
+#define SETTINGS   "/dev/fd/3"
+#define TEXT_BYTES 8192 /* fits a pipe that nobody reads yet */
+
+/* Exit codes of curl(1). */
+enum { CURL_WEIRD_REPLY = 8, CURL_SEND_ERROR = 55, CURL_RECEIVE_ERROR = 56 };
+
+static void quoted(FILE *to, const char *text)
+{
+	for (; *text; text++) {
+		if (*text == '"' || *text == '\\')
+			fputc('\\', to);
+		fputc(*text, to);
+	}
+}
+
+void post_settings(const struct post *post, FILE *to)
+{
+	fputs("silent\n", to); /* first, or curl warns of what follows */
+	fprintf(to, "url = \"%s/%s\"\n", post->relay->url, post->site);
+	fprintf(to, "mail-from = \"<%s>\"\nmail-rcpt = \"<%s>\"\n", post->from, post->to);
+	if (post->relay->user) {
+		fputs("user = \"", to);
+		quoted(to, post->relay->user);
+		fputc(':', to);
+		quoted(to, post->password);
+		fputs("\"\n", to);
+	}
+	/* A password goes to nobody who cannot prove his name. */
+	fputs(post->relay->user ? "ssl-reqd\n" : "ssl\n", to);
+	fputs("upload-file = \"-\"\ncrlf\nshow-error\nconnect-timeout = 20\n"
+	      "max-time = 600\nwrite-out = \"%{response_code} %{size_upload}\"\n",
+	      to);
+}
+
+enum posted post_result(int exit_code, int response, bool text_sent)
+{
+	/* curl ends with 8 for a refusal after the text, but also for one in place of the greeting. */
+	const bool about_message = exit_code == CURL_SEND_ERROR ||
+				   exit_code == CURL_RECEIVE_ERROR ||
+				   (exit_code == CURL_WEIRD_REPLY && text_sent);
+
+	if (exit_code == 0)
+		return POSTED;
+	/* 421: the relay shuts down. 530: it wants a login or TLS. */
+	if (!about_message || response < 400 || response > 599 || response == 421 ||
+	    response == 530)
+		return POST_NO_RELAY;
+	return response >= 500 ? POST_REFUSED : POST_LATER;
+}
+
+size_t post_clean(char *text, size_t length, bool *after_cr)
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i < length; i++) {
+		const char c = text[i];
+		if (c == '\r')
+			text[used++] = '\n';
+		else if (c != '\0' && (c != '\n' || !*after_cr))
+			text[used++] = c;
+		*after_cr = c == '\r';
+	}
+	return used;
+}
+
+/* curl parses what the relay sends, so it gets no capability and no file of any site. */
+static int confine_curl(void)
+{
+	const struct landlock_rule trusted = {getenv(POST_CA_VARIABLE), LANDLOCK_READ};
+
+	/* Without its parent it would take a part of a message for the whole. */
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0 || chdir("/") < 0 ||
+	    landlock_restrict_to_system(&trusted, 1) < 0)
+		return -1;
+	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+}
+
+static int prepare_curl(const void *settings)
+{
+	/* It may be descriptor 3 already, and dup2() would then leave it close-on-exec. */
+	const int copy = fcntl(*(const int *)settings, F_DUPFD_CLOEXEC, 4);
+
+	return dup2(copy, 3) < 0 ? -1 : confine_curl();
+}
+
+static pid_t start_curl(int message, int settings, int output)
+{
+	static char *const argument[] = {CURL, "-q", "-K", SETTINGS, NULL};
+
+	return subprocess_start(&(struct subprocess){.argv = argument,
+						     .input = message,
+						     .output = output,
+						     .prepare = prepare_curl,
+						     .context = &settings});
+}
+
+/* A pipe that holds the settings; -1 with errno. */
+static int open_settings(const struct post *post)
+{
+	char text[TEXT_BYTES];
+	FILE *to = fmemopen(text, sizeof(text), "w");
+	int ends[2];
+
+	if (!to)
+		return -1;
+	post_settings(post, to);
+	const long length = ftell(to);
+	if (fclose(to) != 0 || length >= (long)sizeof(text) - 1 || pipe2(ends, O_CLOEXEC) < 0)
+		return -1;
+	const bool whole = write(ends[1], text, (size_t)length) == length;
+	close(ends[1]);
+	if (!whole)
+		close(ends[0]);
+	return whole ? ends[0] : -1;
+}
+
+/* False: the file could not be read to that length. A curl that stops reading says why itself. */
+static bool feed(int message, size_t length, int to)
+{
+	static char text[65536];
+	bool after_cr = false;
+
+	while (length > 0) {
+		const ssize_t n =
+			read(message, text, length < sizeof(text) ? length : sizeof(text));
+		if (n <= 0)
+			return false;
+		length -= (size_t)n;
+		const size_t clean = post_clean(text, (size_t)n, &after_cr);
+		if (write(to, text, clean) != (ssize_t)clean)
+			break;
+	}
+	return true;
+}
+
+static enum posted await_curl(pid_t pid, int output)
+{
+	char text[64], *size;
+	int status = 0;
+	const ssize_t n = read(output, text, sizeof(text) - 1);
+
+	text[n > 0 ? n : 0] = '\0';
+	if (waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
+		return POST_NO_RELAY;
+	const long response = strtol(text, &size, 10);
+	const enum posted result =
+		post_result(WEXITSTATUS(status), (int)response, strtol(size, NULL, 10) > 0);
+	if (result != POSTED && response >= 400)
+		log_warnx("the relay responded with %ld", response);
+	return result;
+}
+
+enum posted post_send(const struct post *post, int message, size_t length)
+{
+	const int settings = open_settings(post);
+	int text[2], output[2];
+	pid_t pid = -1;
+
+	if (settings < 0 || pipe2(text, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
+	    (pid = start_curl(text[0], settings, output[1])) < 0)
+		fatal("%s: start " CURL, post->site);
+	close(settings);
+	close(text[0]);
+	close(output[1]);
+	const bool whole = feed(message, length, text[1]);
+	if (!whole)
+		kill(pid, SIGKILL);
+	close(text[1]);
+	const enum posted result = await_curl(pid, output[0]);
+	close(output[0]);
+	return whole ? result : POST_LATER;
+}

@@ -1,0 +1,41 @@
+/* One message to the relay, by curl: RFC 5321, with TLS and a password where there is one. */
+#ifndef SUPERVISOR_SERVICES_MAIL_POST_H
+#define SUPERVISOR_SERVICES_MAIL_POST_H
+
+#include <stdio.h>
+
+#include "services/sites/mail/feature.h"
+#include "src/config/cluster.h"
+
+/* Names a file with the authorities that curl trusts, if the service file sets it. */
+#define POST_CA_VARIABLE "CURL_CA_BUNDLE"
+
+enum posted {
+	POSTED,
+	POST_REFUSED, /* for good: this recipient, this sender, this message */
+	POST_LATER,   /* the relay has no time for it now */
+	POST_NO_RELAY /* it is away, refuses our login, or broke off */
+};
+
+struct post {
+	const struct mail_relay *relay;
+	const char *password; /* "": none */
+	const char *site;     /* whose message, for the relay's log */
+	const char *from, *to;
+};
+
+/* What curl is told, besides what lies open to everybody in the list of processes. */
+void post_settings(const struct post *post, FILE *to);
+/* What became of it, by curl's exit code and the relay's last response. */
+enum posted post_result(int exit_code, int response, bool text_sent);
+/*
+ * Turns CR and CR LF into LF and drops NUL, in place; returns the new length. Some relays take a
+ * dot between those for the end of the text, and would run what follows as commands of our session.
+ * *after_cr is false at the start of a message.
+ */
+size_t post_clean(char *text, size_t length, bool *after_cr);
+/* Sends `length` bytes from the offset of `message`. SIGPIPE must be ignored. Failures are logged;
+ * exits if no process can be made. */
+enum posted post_send(const struct post *post, int message, size_t length);
+
+#endif

@@ -1,0 +1,68 @@
+/*
+ * Keeps an aged filesystem able to take new files: enables discontiguous groups (discontig.h), and
+ * raises an alarm before the free space is too fragmented (free_space.h).
+ *
+ *   supervisor worker ocfs2-space DEVICE DIRECTORY
+ */
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "services/storage/ocfs2/discontig.h"
+#include "services/storage/ocfs2/feature.h"
+#include "services/storage/ocfs2/free_space.h"
+#include "src/base/clock.h"
+#include "src/base/log.h"
+
+#define PAUSE_MS     15000
+#define PAUSE_MAX_MS 600000
+#define PAUSE_FACTOR 100 /* a large disk is read for a hundredth of the time */
+
+static const char *alarm_text(bool fragmented, bool discontiguous)
+{
+	if (!fragmented)
+		return "";
+	return discontiguous ? "fragmented: new files may soon be refused. Delete files, or get "
+			       "larger disks"
+			     : "fragmented: new files may soon be refused. Upgrade and start both "
+			       "data nodes";
+}
+
+int ocfs2_space_worker(int argc, char **argv)
+{
+	struct worker_context context;
+	struct superblock super;
+	const char *reported = alarm_text(false, false);
+	bool enabled = false;
+
+	if (argc != 3) {
+		log_warnx("usage: ocfs2-space DEVICE DIRECTORY");
+		return 2;
+	}
+	worker_load_only(&context, NULL);
+	/* The page cache does not show what the peer writes. */
+	const int device = open(argv[1], O_RDONLY | O_DIRECT | O_CLOEXEC);
+	while (device >= 0 && superblock_read(device, &super) == 0) {
+		enabled = enabled || discontig_enable(&context, argv[2], super.discontiguous);
+		super.discontiguous = enabled;
+
+		const uint64_t begun_ms = clock_now_ms(CLOCK_MONOTONIC);
+		const int fragmented = free_space_is_fragmented(device, &super, *reported != '\0');
+		if (fragmented < 0)
+			break;
+		const char *text = alarm_text(fragmented, enabled);
+		if (strcmp(text, reported) != 0)
+			worker_alarm(text, false);
+		reported = text;
+		worker_status("%s", enabled ? "format 7"
+					    : "format 6, until both data nodes run this release");
+
+		const uint64_t pause_ms =
+			PAUSE_MS + PAUSE_FACTOR * (clock_now_ms(CLOCK_MONOTONIC) - begun_ms);
+		poll(NULL, 0, pause_ms < PAUSE_MAX_MS ? (int)pause_ms : PAUSE_MAX_MS);
+	}
+	log_warn("read the filesystem on %s", argv[1]);
+	return 1;
+}

@@ -1,0 +1,259 @@
+/*
+ * Worker `@ocfs2 format|mount DIR|umount DIR|check`: the filesystem that both data nodes have
+ * mounted, on the DRBD device, with the kernel's userspace cluster stack (fs/ocfs2/stack_user.c)
+ * and our own DLM control.
+ *
+ * Only the node with the lower id ever formats, and it does so before its DLM control starts; the
+ * other node's DLM control is ready only when it has met that one. So whoever comes to mount finds
+ * the filesystem made, and nobody has to look for it again and again.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "services/storage/drbd/drbd.h"
+#include "services/storage/ocfs2/feature.h"
+#include "services/storage/ocfs2/inode_cache.h"
+#include "services/storage/ocfs2/upgrade.h"
+#include "src/base/log.h"
+#include "src/base/subprocess.h"
+#include "src/kernel/blank.h"
+#include "src/kernel/kernel_file.h"
+#include "src/worker/worker.h"
+
+#define MKFS "/usr/sbin/mkfs.ocfs2"
+#define CLUSTER_STACK \
+	"pcmk" /* any four letters but o2cb mean "user" to the kernel; mkfs knows these */
+#define CLUSTER_NAME_MAX 16 /* OCFS2_CLUSTER_NAME_LEN */
+#define SMALL_BYTES	 (INT64_C(4) << 30)
+#define WINDOW_PART	 64
+#define WINDOW_MAX_MIB	 64
+#define UMOUNT_RETRIES	 50
+#define UMOUNT_RETRY_MS	 100
+#define FSCK_ROUNDS	 5 /* each replays a journal at most, and ends there */
+
+/* 1: there is an OCFS2, 0: there is none, -1: unreadable (said). */
+static int has_filesystem(int64_t *size_bytes)
+{
+	int fd = open(DRBD_DEVICE, O_RDONLY | O_CLOEXEC);
+	if (fd < 0) {
+		log_warn("open " DRBD_DEVICE);
+		return -1;
+	}
+	*size_bytes = blank_size(fd);
+	int found = -1;
+	if (*size_bytes < 0)
+		log_warn("ask for the size of " DRBD_DEVICE);
+	else
+		found = blank_holds(fd, (uint64_t)*size_bytes, BLANK_KIND_OCFS2);
+	close(fd);
+	return found;
+}
+
+static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
+{
+	char cluster_name[NAME_BYTES + 16];
+
+	snprintf(cluster_name, sizeof(cluster_name), "--cluster-name=%s", cluster->name);
+	char *const argv[] = {MKFS,
+			      "-F",
+			      "-b",
+			      "4K",
+			      "-C",
+			      "4K",
+			      "-N",
+			      "2",
+			      "-J",
+			      size_bytes < SMALL_BYTES ? "size=8M" : "size=64M",
+			      "-T",
+			      "mail",
+			      "--fs-features=discontig-bg,usrquota",
+			      "--cluster-stack=" CLUSTER_STACK,
+			      cluster_name,
+			      "-L",
+			      "shared",
+			      DRBD_DEVICE,
+			      NULL};
+	log_info(DRBD_DEVICE " is blank: making an OCFS2 filesystem");
+	int rc = subprocess_run(argv);
+	if (rc < 0)
+		log_warn("run " MKFS);
+	else if (rc != 0)
+		log_warnx(MKFS " ended with %d", rc);
+	return rc == 0 ? 0 : 1;
+}
+
+static int format(void)
+{
+	struct worker_context context;
+	int64_t size_bytes = 0;
+
+	worker_load_only(&context, NULL);
+	if (strlen(context.cluster->name) > CLUSTER_NAME_MAX) {
+		log_warnx("cluster name \"%s\": OCFS2 takes at most %d letters",
+			  context.cluster->name, CLUSTER_NAME_MAX);
+		return 1;
+	}
+	if (context.peer && context.self->id > context.peer->id)
+		return 0;
+	int found = has_filesystem(&size_bytes);
+	if (found > 0)
+		return upgrade_filesystem(DRBD_DEVICE) < 0;
+	if (found < 0)
+		return 1;
+	if (blank_check_path(DRBD_DEVICE) != 1)
+		return 1;
+	return make_filesystem(context.cluster, size_bytes);
+}
+
+/*
+ * Each node sets a piece of the free space aside for what its files hold: by itself up to half of a
+ * small disk, or 110 MiB. What both have set aside is free, but no new file can have it, since its
+ * inode comes from what is left: a new disk of 128 MiB took 2,000 files. The size counts from the
+ * next mount on.
+ */
+static int window_mib(int64_t size_bytes)
+{
+	const int64_t mib = (size_bytes >> 20) / WINDOW_PART;
+
+	return mib < 1 ? 1 : mib > WINDOW_MAX_MIB ? WINDOW_MAX_MIB : (int)mib;
+}
+
+static int mount_filesystem(const char *directory)
+{
+	int64_t size_bytes;
+	char options[128];
+
+	if (kernel_file_writef(CLUSTER_STACK, "/sys/fs/ocfs2/cluster_stack") < 0)
+		return 1;
+	if (mkdir(directory, 0755) < 0 && errno != EEXIST) {
+		log_warn("make %s", directory);
+		return 1;
+	}
+	int found = has_filesystem(&size_bytes);
+	if (found == 0)
+		log_warnx(DRBD_DEVICE " holds no OCFS2 filesystem");
+	if (found != 1)
+		return 1;
+	/*
+	 * localflocks: locks are those of the server that a share's clients all use; with
+	 * cluster-wide POSIX locks nfsd could not tell waiters that a lock is free.
+	 * barrier: unlike other filesystems, OCFS2 by itself never has a disk's cache flushed, not
+	 * for fsync(2) and not for its journal.
+	 */
+	snprintf(options, sizeof(options),
+		 "cluster_stack=" CLUSTER_STACK ",localflocks,barrier=1,localalloc=%d",
+		 window_mib(size_bytes));
+	if (mount(DRBD_DEVICE, directory, "ocfs2", MS_NOATIME | MS_NOSUID | MS_NODEV, options) <
+	    0) {
+		log_warn("mount " DRBD_DEVICE " on %s", directory);
+		return 1;
+	}
+	inode_cache_limit();
+	return 0;
+}
+
+/* Something may just be letting go of it; how long to wait is bounded by the service's stop-timeout
+ * as well. */
+static int umount_filesystem(const char *directory)
+{
+	const struct timespec pause = {0, UMOUNT_RETRY_MS * 1000000L};
+
+	inode_cache_empty();
+	for (int i = 0; i < UMOUNT_RETRIES; i++) {
+		if (umount2(directory, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
+			return 0; /* it was not mounted */
+		if (errno != EBUSY)
+			break;
+		nanosleep(&pause, NULL);
+	}
+	log_warn("unmount %s", directory);
+	inode_cache_limit();
+	return 1;
+}
+
+/* Whether anybody could have it mounted, or mount it meanwhile: said. */
+static bool is_in_use(void)
+{
+	struct worker_context context;
+	struct drbd_watch watch;
+
+	worker_load_only(&context, NULL);
+	const int fd = open(DRBD_DEVICE, O_RDWR | O_EXCL | O_CLOEXEC);
+	if (fd < 0) {
+		log_warn("open " DRBD_DEVICE " for this alone (is it mounted? supervisor stop "
+			 "ocfs2)");
+		return true;
+	}
+	close(fd);
+	if (!context.peer)
+		return false;
+	if (drbd_watch_open(&watch) < 0) {
+		log_warn("run " DRBD_SETUP " events2");
+		return true;
+	}
+	while (!watch.state.complete && drbd_watch_next(&watch, -1) >= 0)
+		;
+	const bool linked = !watch.state.complete || drbd_is_connected(&watch.state);
+	drbd_watch_close(&watch);
+	if (linked)
+		log_warnx("%s is linked, and may have it mounted: supervisor drain %s",
+			  context.peer->name, context.peer->name);
+	return linked;
+}
+
+/* It asks on its input, also with -y, whether really nobody has the filesystem mounted: it knows
+ * nothing of our lock manager. */
+static int fsck(void)
+{
+	char *const argv[] = {FSCK, "-f", "-F", "-y", DRBD_DEVICE, NULL};
+	int input[2];
+
+	if (pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2 ||
+	    dup2(input[0], STDIN_FILENO) < 0) {
+		log_warn("prepare the answer for " FSCK);
+		return -1;
+	}
+	close(input[0]);
+	close(input[1]);
+	return subprocess_run(argv);
+}
+
+/* Once it has replayed a journal it begins anew, has forgotten the -F, and ends for want of a
+ * cluster: the next round does the rest. */
+static int check(void)
+{
+	int rc = -1;
+
+	if (is_in_use())
+		return 1;
+	for (int i = 0; i < FSCK_ROUNDS && (rc < 0 || rc > FSCK_CORRECTED); i++)
+		rc = fsck();
+	if (rc < 0 || rc > FSCK_CORRECTED) {
+		log_warnx(FSCK " ended with %d", rc);
+		return 1;
+	}
+	log_info("the filesystem is sound; what was mended stands above");
+	return 0;
+}
+
+int ocfs2_worker(int argc, char **argv)
+{
+	const char *verb = argc >= 2 ? argv[1] : "";
+
+	if (argc == 2 && strcmp(verb, "format") == 0)
+		return format();
+	if (argc == 3 && strcmp(verb, "mount") == 0)
+		return mount_filesystem(argv[2]);
+	if (argc == 3 && strcmp(verb, "umount") == 0)
+		return umount_filesystem(argv[2]);
+	if (argc == 2 && strcmp(verb, "check") == 0)
+		return check();
+	log_warnx("expected format, mount DIR, umount DIR, or check; found \"%s\"", verb);
+	return 2;
+}

@@ -1,0 +1,138 @@
+#include "services/storage/ocfs2/upgrade.h"
+
+#include <endian.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "services/storage/ocfs2/superblock.h"
+#include "src/base/log.h"
+#include "src/base/subprocess.h"
+#include "src/kernel/blank.h"
+#include "src/worker/worker.h"
+
+#define DEBUGFS	   "/usr/sbin/debugfs.ocfs2"
+#define TUNEFS	   "/usr/sbin/tunefs.ocfs2"
+#define LONGEST_MS (12 * 60 * 60 * 1000) /* all files are counted */
+
+/* fs/ocfs2/ocfs2_fs.h: the copies of the superblock, for emergencies. */
+#define COPY_AT	   (INT64_C(1) << 30) /* the first one; each next is four times as far */
+#define COPIES	   6
+#define GROWTH_MIN (INT64_C(16) << 20)
+
+/* What the superblock says, and how large the device is. */
+struct filesystem {
+	struct superblock super;
+	int64_t device_bytes;
+};
+
+static bool look_at(const char *device, struct filesystem *found)
+{
+	int fd = open(device, O_RDONLY | O_CLOEXEC);
+
+	found->device_bytes = fd < 0 ? -1 : blank_size(fd);
+	const bool good = found->device_bytes > 0 && superblock_read(fd, &found->super) == 0;
+	if (!good)
+		log_warn("read the superblock of %s", device);
+	if (fd >= 0)
+		close(fd);
+	return good;
+}
+
+/* A little is always left over. */
+static bool can_grow(const struct filesystem *found)
+{
+	return found->device_bytes - found->super.bytes >= GROWTH_MIN;
+}
+
+/* One superblock: the place is a sector's, so it is written whole or not at all. */
+static bool set_owner_at(int fd, int64_t at, bool one)
+{
+	char signature[sizeof(SUPER_SIGNATURE) - 1];
+	uint32_t incompat;
+
+	if (pread(fd, signature, sizeof(signature), at) != sizeof(signature) ||
+	    memcmp(signature, SUPER_SIGNATURE, sizeof(signature)) != 0)
+		return true; /* no copy here */
+	if (pread(fd, &incompat, sizeof(incompat), at + INCOMPAT_AT) != sizeof(incompat))
+		return false;
+	incompat = le32toh(incompat) & ~(INCOMPAT_LOCAL | INCOMPAT_STACK);
+	incompat = htole32(incompat | (one ? INCOMPAT_LOCAL : INCOMPAT_STACK));
+	return pwrite(fd, &incompat, sizeof(incompat), at + INCOMPAT_AT) == sizeof(incompat);
+}
+
+/* To one machine, or to the cluster again. The copies come before the superblock that counts. */
+static bool set_owner(const char *device, bool one)
+{
+	int fd = open(device, O_RDWR | O_EXCL | O_CLOEXEC);
+	const int64_t size = fd < 0 ? -1 : blank_size(fd);
+	int64_t at = COPY_AT;
+	bool good = size > 0;
+
+	for (int i = 0; good && i < COPIES && at < size; i++, at *= 4)
+		good = set_owner_at(fd, at, one);
+	good = good && fsync(fd) == 0 && set_owner_at(fd, SUPER_AT, one) && fsync(fd) == 0;
+	if (!good)
+		log_warn("change the superblock of %s", device);
+	if (fd >= 0)
+		close(fd);
+	return good;
+}
+
+/* Who has it mounted stands on the disk; so does who had when the power failed. */
+static bool is_in_use(const char *device)
+{
+	char *const argv[] = {DEBUGFS, "-R", "slotmap", (char *)(uintptr_t)device, NULL};
+	char answer[512];
+	int slot, node;
+
+	if (subprocess_capture_quietly(argv, answer, sizeof(answer)) != 0)
+		return true;
+	for (const char *line = answer; (line = strchr(line, '\n')); line++)
+		if (sscanf(line, " %d %d", &slot, &node) == 2)
+			return true;
+	return false;
+}
+
+static int run(const char *program, const char *option, const char *more, const char *device)
+{
+	const char *const argv[] = {program, option, more, device, NULL};
+
+	return subprocess_run((char *const *)(uintptr_t)argv);
+}
+
+static void tune(const char *option, const char *device, const char *done, const char *failed)
+{
+	if (run(TUNEFS, "--yes", option, device) == 0)
+		log_info("%s", done);
+	else
+		log_warnx("%s: " TUNEFS " failed", failed);
+}
+
+int upgrade_filesystem(const char *device)
+{
+	struct filesystem found;
+
+	if (!look_at(device, &found))
+		return -1;
+	const bool left = found.super.local; /* in the middle */
+	if (!left && ((found.super.quotas && !can_grow(&found)) || is_in_use(device)))
+		return 0;
+	worker_extend(LONGEST_MS);
+	if (!set_owner(device, true))
+		return -1;
+	if (left && run(FSCK, "-f", "-y", device) > FSCK_CORRECTED)
+		log_warnx(FSCK " left errors on %s", device);
+	if (!look_at(device, &found))
+		return -1;
+	if (!found.super.quotas)
+		tune("--fs-features=usrquota", device, "each site's files are counted from now on",
+		     "no quotas");
+	if (can_grow(&found))
+		tune("-S", device, "the filesystem has grown to the size of the disk",
+		     "it stays smaller than the disk");
+	return set_owner(device, false) ? 0 : -1;
+}

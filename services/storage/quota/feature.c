@@ -1,0 +1,60 @@
+#include "services/storage/quota/feature.h"
+
+#include <string.h>
+
+#include "src/cli/verbs.h"
+#include "src/clusterfile/sections.h"
+#include "src/clusterfile/variables.h"
+#include "src/syntax/values.h"
+#include "src/clusterfile/site_keys.h"
+
+#define AT(member) offsetof(struct quota_site, member)
+static const struct key keys[] = {
+	{"quota", "none",
+	 "size limit of all files of the site, such as `5G`; the site needs its own `user`", 0,
+	 KIND_SIZE, .at = AT(bytes), .least = 1ll << 20, .most = 1ll << 50},
+	{0},
+};
+#undef AT
+
+static bool has_quota(const struct cluster_share *site)
+{
+	return quota_site(site)->bytes > 0;
+}
+
+/* The filesystem counts by who owns a file. */
+static void check_quotas(struct parser *parser)
+{
+	shares_need_own_user(parser, "quota", has_quota);
+}
+
+/* A php node mounts a site with a quota with another option: services/nfs/share/share.c. */
+static bool read_write_wait(struct expansion *e)
+{
+	return !e->self || strcmp(e->self->role, "php") != 0 || quota_site(e->site)->bytes == 0 ||
+	       variable_add(e, "SHARE_WRITE=wait");
+}
+
+static const struct variable variables[] = {
+	{"share.write-wait", OF_SITE, FORM_LIST, .read = read_write_wait},
+	{0},
+};
+
+static const struct verb verbs[] = {
+	{"quota", cmd_quota, "", "show each site's disk usage and quota"},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"quota", quota_worker},
+	{"quota-recount", quota_recount_worker},
+	{0},
+};
+
+const struct feature quota_feature = {
+	.keys[KEYS_SITE] = {keys, sizeof(struct quota_site)},
+	.resolve = check_quotas,
+	.variables = variables,
+	.verbs = verbs,
+	.workers = workers,
+};

@@ -1,0 +1,21 @@
+/* Worker `@pause MILLISECONDS`: does nothing for so long. */
+#include <stdlib.h>
+#include <time.h>
+
+#include "services/web/backends/feature.h"
+#include "src/base/log.h"
+#include "src/worker/worker.h"
+
+int pause_worker(int argc, char **argv)
+{
+	char *end = NULL;
+	long ms = argc == 2 ? strtol(argv[1], &end, 10) : -1;
+
+	if (ms < 0 || *end != '\0') {
+		log_warnx("expected MILLISECONDS");
+		return 2;
+	}
+	const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+	nanosleep(&time, NULL);
+	return 0;
+}

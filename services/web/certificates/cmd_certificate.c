@@ -1,0 +1,264 @@
+/*
+ * supervisor certificate [put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
+ * sites' certificates; takes one of the operator's own, a key and its chain in PEM, or gives that
+ * up; has those replaced that the cluster gets itself. The service certificates then shows it to visitors.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "services/web/certificates/feature.h"
+#include "services/web/certificates/pair.h"
+#include "services/web/lighttpd/site.h"
+#include "src/base/json.h"
+#include "src/base/log.h"
+#include "src/base/small_file.h"
+#include "src/cli/answer.h"
+#include "src/cli/client.h"
+#include "src/worker/worker.h"
+
+/* An authority's clock may be so far ahead of ours: one that it has just made is for today. */
+#define CLOCKS_S 3600
+
+struct target {
+	const struct cluster *cluster;
+	const char *store;
+};
+
+/* -1: said. Where another machine's disk is looked at, the environment says where it is. */
+static int open_place(struct target *place)
+{
+	struct worker_context context;
+	const char *store = getenv("SUPERVISOR_CERTIFICATES");
+
+	*place = (struct target){.store = store ? store : PAIR_STORE};
+	if (access(place->store, W_OK) < 0) {
+		log_warn("%s: the certificates lie on the data nodes", place->store);
+		return -1;
+	}
+	worker_load(&context);
+	place->cluster = context.cluster;
+	return 0;
+}
+
+/* Which of its kinds visitors see; PAIR_KINDS: none yet. */
+static enum pair_kind shown(const struct target *place, const char *site)
+{
+	char path[PAIR_PATH_BYTES];
+	struct stat now, st;
+	enum pair_kind kind = PAIR_OWN;
+
+	snprintf(path, sizeof(path), "%s/%s.pem", place->store, site);
+	if (stat(path, &now) < 0)
+		return PAIR_KINDS;
+	for (; kind < PAIR_KINDS; kind++) {
+		pair_path(path, place->store, site, kind);
+		if (stat(path, &st) == 0 && st.st_ino == now.st_ino)
+			break;
+	}
+	return kind;
+}
+
+static void list_site(const struct target *place, const char *site, bool json, bool *first)
+{
+	char path[PAIR_PATH_BYTES], why[PAIR_WHY_BYTES], from[16] = "", until[16] = "";
+	const enum pair_kind kind = shown(place, site);
+	struct arena arena = {0};
+	struct pair pair = {0};
+
+	snprintf(path, sizeof(path), "%s/%s.pem", place->store, site);
+	if (kind < PAIR_KINDS && pair_read(&arena, path, &pair, why)) {
+		pair_day(pair.from, from);
+		pair_day(pair.until, until);
+	}
+	const char *name = kind < PAIR_KINDS ? pair_kinds[kind] : "none";
+	if (json) {
+		json_open(first, NULL, '{');
+		json_string(first, "site", site);
+		json_string(first, "kind", name);
+		json_string(first, "from", from);
+		json_string(first, "until", until);
+		json_string(first, "issuer", pair.issuer);
+		json_open(first, "names", '[');
+		for (size_t i = 0; i < pair.names.count; i++)
+			json_string(first, NULL, pair.names.word[i]);
+		json_close(first, ']');
+		json_close(first, '}');
+	} else {
+		printf("%-32s %-12s %-11s %-11s %s\n", site, name, from, until, pair.issuer);
+	}
+	arena_free(&arena);
+}
+
+static int list(const struct target *place, bool json)
+{
+	bool first = true;
+
+	if (json)
+		json_open(&first, NULL, '[');
+	else
+		printf("%-32s %-12s %-11s %-11s %s\n", "SITE", "CERTIFICATE", "SINCE", "UNTIL",
+		       "BY");
+	for (size_t i = 0; i < place->cluster->share_count; i++)
+		list_site(place, place->cluster->share[i].name, json, &first);
+	if (json)
+		json_close(&first, ']');
+	return EXIT_FINE;
+}
+
+/* Behind what is there. -1: said. */
+static int collect(const char *file, char text[PAIR_BYTES_MAX], size_t *used)
+{
+	const size_t room = PAIR_BYTES_MAX - *used;
+	const ssize_t n = file ? small_file_read_bytes(AT_FDCWD, file, text + *used, room)
+			       : small_file_fill(STDIN_FILENO, text + *used, room);
+
+	*used += n < 0 ? 0 : (size_t)n;
+	if (n < 0)
+		log_warn("read %s", file ? file : "standard input");
+	else if (*used == PAIR_BYTES_MAX)
+		log_warnx("found more than %d bytes, expected a key and its chain", PAIR_BYTES_MAX);
+	/* A file may lack the end of its last line. */
+	if (n >= 0 && *used > 0 && text[*used - 1] != '\n' && *used < PAIR_BYTES_MAX)
+		text[(*used)++] = '\n';
+	return n >= 0 && *used < PAIR_BYTES_MAX ? 0 : -1;
+}
+
+/* Whether visitors' browsers will take it, today and for the site. */
+static bool will_do(const struct cluster_share *share, const char *path)
+{
+	char why[PAIR_WHY_BYTES], day[16];
+	const time_t now = time(NULL);
+	struct arena arena = {0};
+	struct words names = {0};
+	struct pair pair;
+	size_t covered = 0;
+
+	bool good = site_names(&arena, share, &names) && pair_read(&arena, path, &pair, why);
+	if (!good) {
+		log_warnx("%s: %s", share->name, why);
+	} else if (pair.until <= now || pair.from > now + CLOCKS_S) {
+		log_warnx("%s: found a certificate that %s on %s, expected one for today",
+			  share->name, pair.until <= now ? "ended" : "begins",
+			  pair_day(pair.until <= now ? pair.until : pair.from, day));
+		good = false;
+	}
+	for (size_t i = 0; good && i < names.count; i++)
+		covered += pair_covers(&pair, names.word[i]);
+	if (good && covered == 0) {
+		log_warnx("%s: found a certificate for %s, expected one for %s", share->name,
+			  pair.names.count > 0 ? pair.names.word[0] : "no host", names.word[0]);
+		good = false;
+	}
+	for (size_t i = 0; good && i < names.count; i++)
+		if (!pair_covers(&pair, names.word[i]))
+			log_warnx("%s: browsers will warn at %s, which it does not name",
+				  share->name, names.word[i]);
+	arena_free(&arena);
+	return good;
+}
+
+static int put(const struct target *place, const struct cluster_share *share,
+	       const struct client_options *options)
+{
+	static char text[PAIR_BYTES_MAX];
+	char path[PAIR_PATH_BYTES], draft[PAIR_PATH_BYTES];
+	size_t used = 0;
+
+	if (options->arguments == 2 && isatty(0)) {
+		log_warnx("no FILE, and standard input is a terminal");
+		return EXIT_USAGE;
+	}
+	for (int i = 2; i < options->arguments || i == 2; i++)
+		if (collect(i < options->arguments ? options->argument[i] : NULL, text, &used) < 0)
+			return EXIT_NO;
+	snprintf(draft, sizeof(draft), "%s/%s", place->store, pair_kinds[PAIR_OWN]);
+	if (mkdir(draft, 0700) < 0 && errno != EEXIST) {
+		log_warn("make %s", draft);
+		return EXIT_NO;
+	}
+	snprintf(draft, sizeof(draft), "%s/%s/.%s", place->store, pair_kinds[PAIR_OWN],
+		 share->name);
+	pair_path(path, place->store, share->name, PAIR_OWN);
+	bool good = pair_write(draft, text, used, 0) == 0 && will_do(share, draft);
+	if (good && rename(draft, path) < 0) {
+		log_warn("rename %s to %s", draft, path);
+		good = false;
+	}
+	if (!good) {
+		unlink(draft);
+		return EXIT_NO;
+	}
+	answer_line("taken; visitors see it within half a minute");
+	return EXIT_FINE;
+}
+
+static int remove_own(const struct target *place, const struct cluster_share *share)
+{
+	char path[PAIR_PATH_BYTES];
+
+	pair_path(path, place->store, share->name, PAIR_OWN);
+	if (unlink(path) == 0) {
+		answer_line("removed");
+		return EXIT_FINE;
+	}
+	if (errno == ENOENT)
+		log_warnx("%s has no certificate of your own", share->name);
+	else
+		log_warn("remove %s", path);
+	return EXIT_NO;
+}
+
+/* After a key has leaked: both kinds that the service gets itself come with a new key. */
+static int renew(const struct target *place, const struct cluster_share *share)
+{
+	char path[PAIR_PATH_BYTES];
+
+	pair_renewal_path(path, place->store, share->name);
+	if (acme_settings(place->cluster)->directory[0] && pair_write(path, "", 0, 0) < 0)
+		return EXIT_NO;
+	pair_path(path, place->store, share->name, PAIR_SELF_SIGNED);
+	if (unlink(path) < 0 && errno != ENOENT) {
+		log_warn("remove %s", path);
+		return EXIT_NO;
+	}
+	if (shown(place, share->name) == PAIR_OWN) {
+		log_warnx("%s shows a certificate of your own: put a new one", share->name);
+		return EXIT_NO;
+	}
+	answer_line("it gets a new key and certificate; `supervisor why` tells if that fails");
+	return EXIT_FINE;
+}
+
+int cmd_certificate(int argc, char **argv)
+{
+	struct client_options options;
+	struct target place;
+
+	if (client_options(argc, argv, 0, 6, &options) < 0)
+		return EXIT_USAGE;
+	const char *verb = options.arguments > 0 ? options.argument[0] : "";
+	const bool puts_one = options.arguments >= 2 && strcmp(verb, "put") == 0;
+	const bool renews = strcmp(verb, "renew") == 0;
+	if (*verb && !puts_one &&
+	    (options.arguments != 2 || (!renews && strcmp(verb, "remove") != 0)))
+		return usage_error(argv[0], "found %s, expected put, remove or renew, and a site",
+				   verb);
+	if (open_place(&place) < 0)
+		return EXIT_NO;
+	if (!*verb)
+		return list(&place, options.json);
+	const struct cluster_share *share = cluster_find_share(place.cluster, options.argument[1]);
+	if (!share) {
+		log_warnx("found \"%s\", expected a [site …] of the cluster file",
+			  options.argument[1]);
+		return EXIT_NO;
+	}
+	if (renews)
+		return renew(&place, share);
+	return puts_one ? put(&place, share, &options) : remove_own(&place, share);
+}

@@ -1,0 +1,460 @@
+/*
+ * What the web server needs to speak TLS:
+ *
+ *   supervisor worker https STORE PLACE
+ *
+ * Copies each site's certificate from STORE, which web nodes mount from the file server (and whose
+ * server may be away), to PLACE, in memory, where lighttpd may read it: SITE.pem, and SITE.conf,
+ * which says so to lighttpd. One that lighttpd refuses in a trial is not copied. While a site has none there, or the file server has not answered since
+ * this machine's start, it answers with one that is made here. When something has changed, lighttpd
+ * is told to begin anew beside itself (docs/HTTPS.md); likewise when its configuration is
+ * another one: a site was added, changed or removed.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "services/web/certificates/pair.h"
+#include "services/web/https/feature.h"
+#include "services/web/https/trial.h"
+#include "src/base/log.h"
+#include "src/base/loop.h"
+#include "src/base/small_file.h"
+#include "src/cli/client.h"
+#include "src/service/notify_message.h"
+#include "src/worker/metrics.h"
+#include "src/worker/worker.h"
+#include "services/web/lighttpd/feature.h"
+
+#define LOOK_MS	    3000
+#define PATIENCE_MS 5000 /* for the file server, before lighttpd starts without it */
+#define RETRY_MS    100
+#define TRIAL_MS    10000 /* more time to start, for each certificate that is tried alone */
+#define ASK_MS	    2000
+#define COPY_MS	    500
+#define COPY_TRIES  10
+#define COPIES_MAX  5  /* below pids-max of lighttpd.service; each ends after an hour at most */
+#define WEB_GROUP   33 /* www-data, as which lighttpd reads them */
+#define WEB_SERVER  "lighttpd"
+#define WEB_CONF    "/run/lighttpd/lighttpd.conf" /* lighttpd.service */
+
+/* A site's certificate in the store. */
+struct candidate {
+	uint8_t digest[DIGEST_BYTES];
+	enum trial trial;
+	ino_t inode; /* of the file that was copied */
+	bool here;
+};
+
+struct https {
+	struct worker_context context;
+	const char *store, *place;
+	struct stat conf_seen;
+	uint8_t conf_digest[DIGEST_BYTES]; /* of what the web server goes by; 0: not known yet */
+	bool settled;			   /* the web server had time to start after us */
+	struct timespec seen; /* the store's own time: when a file in it was last replaced */
+	bool complete;	      /* … and all were copied then */
+	struct candidate candidate[CLUSTER_SHARES_MAX];
+};
+
+/* share@ keeps this file while nobody answers: STORE is a mount then that would make us wait. */
+static bool is_away(const struct https *https)
+{
+	char sign[PAIR_PATH_BYTES];
+	const char *name = strrchr(https->store, '/');
+
+	snprintf(sign, sizeof(sign), "%.*s/.%s.away", (int)(name - https->store), https->store,
+		 name + 1);
+	return access(sign, F_OK) == 0;
+}
+
+/* -1 with errno. */
+static ssize_t get(const char *path, char text[PAIR_BYTES_MAX])
+{
+	return small_file_read_bytes(AT_FDCWD, path, text, PAIR_BYTES_MAX);
+}
+
+/* 1: a new one waits for its trial; 0: there is no new one; -1: there is none, or an error. */
+static int stage(struct https *https, size_t index)
+{
+	static char text[PAIR_BYTES_MAX], before[PAIR_BYTES_MAX];
+	const char *site = https->context.cluster->share[index].name;
+	struct candidate *candidate = &https->candidate[index];
+	char from[PAIR_PATH_BYTES], path[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
+	uint8_t digest[DIGEST_BYTES];
+
+	snprintf(from, sizeof(from), "%s/%s.pem", https->store, site);
+	snprintf(path, sizeof(path), "%s/%s.pem", https->place, site);
+	snprintf(conf, sizeof(conf), "%s/%s.conf", https->place, site);
+	const ssize_t n = get(from, text);
+	if (n < 0) {
+		if (errno != ENOENT)
+			log_warn("read %s", from);
+		return -1;
+	}
+	crypto_generichash(digest, DIGEST_BYTES, (const uint8_t *)text, (size_t)n, NULL, 0);
+	if (candidate->trial == TRIAL_REFUSED &&
+	    memcmp(digest, candidate->digest, DIGEST_BYTES) == 0)
+		return 0;
+	candidate->trial = TRIAL_PASSED;
+	memcpy(candidate->digest, digest, DIGEST_BYTES);
+	if (get(path, before) == n && memcmp(text, before, (size_t)n) == 0 &&
+	    access(conf, F_OK) == 0)
+		return 0;
+	trial_path(path, https->place, site);
+	return pair_write(path, text, (size_t)n, WEB_GROUP) < 0 ? -1 : 1;
+}
+
+/* Puts a staged one into place if it has passed. Whether it has been. */
+static bool install(struct https *https, const char *site, enum trial trial)
+{
+	char staged[PAIR_PATH_BYTES], path[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
+	char line[PAIR_PATH_BYTES + 32];
+
+	trial_path(staged, https->place, site);
+	snprintf(path, sizeof(path), "%s/%s.pem", https->place, site);
+	snprintf(conf, sizeof(conf), "%s/%s.conf", https->place, site);
+	snprintf(line, sizeof(line), "ssl.pemfile = \"%s\"\n", path);
+	if (trial == TRIAL_PASSED && rename(staged, path) == 0 &&
+	    pair_write(conf, line, strlen(line), WEB_GROUP) == 0)
+		return true;
+	log_warnx("%s: its new certificate is not put into place", site);
+	unlink(staged);
+	https->complete &= trial == TRIAL_REFUSED; /* else it is tried again */
+	return false;
+}
+
+static void raise_alarm(const struct https *https)
+{
+	char text[ALARM_BYTES] = "";
+
+	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
+		const enum trial trial = https->candidate[i].trial;
+		const size_t used = strlen(text);
+		if (trial != TRIAL_PASSED)
+			snprintf(text + used, sizeof(text) - used,
+				 "%s%s: " WEB_SERVER " %s its new certificate, the log says why",
+				 used > 0 ? "; " : "https: ", https->context.cluster->share[i].name,
+				 trial == TRIAL_REFUSED ? "refuses" : "could not try");
+	}
+	worker_alarm(text, false);
+}
+
+/* Whether lighttpd has to know. */
+static bool copy_all(struct https *https)
+{
+	const char *site[CLUSTER_SHARES_MAX];
+	ino_t inode[CLUSTER_SHARES_MAX];
+	size_t index[CLUSTER_SHARES_MAX], count = 0;
+	struct stat st;
+	bool changed = false;
+
+	if (is_away(https) || stat(https->store, &st) < 0 ||
+	    (https->complete && memcmp(&st.st_mtim, &https->seen, sizeof(https->seen)) == 0))
+		return false;
+	https->seen = st.st_mtim;
+	https->complete =
+		sites_listed(https->context.cluster, AT_FDCWD, https->store, ".pem", inode) == 0;
+	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
+		/* A site that can rest need not have one. A new one is made while the old one exists. */
+		if (site_can_rest(&https->context.cluster->share[i]) &&
+		    (!inode[i] || inode[i] == https->candidate[i].inode))
+			continue;
+		const int staged = stage(https, i);
+		https->candidate[i].inode = staged < 0 ? 0 : inode[i];
+		if (staged > 0 && count % 64 == 63)
+			worker_extend(TRIAL_MS * 6);
+		https->complete &= staged >= 0;
+		index[count] = i;
+		site[count] = https->context.cluster->share[i].name;
+		count += staged > 0;
+	}
+	/* All at once first: at a node's start they are many. */
+	const enum trial all = count > 0 ? trial_run(https->place, site, count) : TRIAL_PASSED;
+	for (size_t i = 0; i < count; i++) {
+		const bool alone = all == TRIAL_REFUSED && count > 1;
+		if (alone)
+			worker_extend(TRIAL_MS);
+		const enum trial trial = alone ? trial_run(https->place, &site[i], 1) : all;
+		https->candidate[index[i]].trial = trial;
+		if (install(https, site[i], trial))
+			changed = https->candidate[index[i]].here = true;
+		else
+			https->candidate[index[i]].inode = 0;
+	}
+	raise_alarm(https);
+	return changed;
+}
+
+static void find_state(void *owner, const struct control_record *record)
+{
+	if (record->type == CONTROL_SERVICE_RECORD)
+		*(struct control_service *)owner = record->service;
+}
+
+/* A file of /proc/PID; "" if it cannot be read. */
+static void read_process(pid_t pid, const char *name, char *text, size_t bytes)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+	small_file_read(AT_FDCWD, path, text, bytes);
+}
+
+/* It takes the signal only once it has begun: in the instant in which it begins anew, which nobody
+ * else sees, the signal would end it. */
+static bool is_listening(pid_t pid)
+{
+	char text[4096];
+	unsigned long long caught = 0;
+
+	read_process(pid, "status", text, sizeof(text));
+	const char *line = strstr(text, "\nSigCgt:");
+	return line && sscanf(line, "\nSigCgt: %llx", &caught) == 1 && caught >> (SIGUSR1 - 1) & 1;
+}
+
+/* How many children it has, and the youngest, or 0. */
+static size_t children_of(pid_t pid, pid_t *youngest)
+{
+	char name[32], text[1024];
+	int next, length;
+	size_t count = 0;
+
+	*youngest = 0;
+	snprintf(name, sizeof(name), "task/%d/children", pid);
+	read_process(pid, name, text, sizeof(text));
+	for (const char *at = text; sscanf(at, "%d%n", &next, &length) == 1; at += length) {
+		*youngest = next;
+		count++;
+	}
+	return count;
+}
+
+/* The copy takes nobody new, and ends when it has answered all. (lighttpd would say so itself, but
+ * may signal nobody.) Their sockets are the same, so no moment is wrong for that, but for the first
+ * instructions of the copy. */
+static void end_copy(pid_t pid, pid_t before)
+{
+	for (int tries = 0; tries < COPY_TRIES; tries++) {
+		pid_t copy;
+		poll(NULL, 0, COPY_MS);
+		children_of(pid, &copy);
+		if (copy == before || copy == 0)
+			continue;
+		poll(NULL, 0, COPY_MS);
+		if (kill(copy, SIGINT) < 0 && errno != ESRCH)
+			log_warn("end the " WEB_SERVER " of before");
+		return;
+	}
+}
+
+/*
+ * lighttpd makes a copy of itself that goes on, and starts again as the same process. Without room
+ * for a copy it would take nobody until all are answered: false, not now. One that starts after us
+ * reads the new files anyway; later, one that starts may have read the old ones.
+ */
+static bool tell_web_server(const struct https *https)
+{
+	struct control_request request = {.verb = CONTROL_STATUS, .name = WEB_SERVER};
+	struct control_service server = {0};
+	pid_t before;
+
+	if (!client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, find_state, &server))
+		return false;
+	const pid_t pid = server.pid;
+	if (pid == 0 || strcmp(server.state, "ready") != 0)
+		return pid == 0 || !https->settled;
+	if (!is_listening(pid) || children_of(pid, &before) >= COPIES_MAX)
+		return false;
+	if (kill(pid, SIGUSR1) < 0) {
+		log_warn("tell " WEB_SERVER " to begin anew");
+		return false;
+	}
+	log_info("new certificates or sites: " WEB_SERVER " begins anew with them");
+	end_copy(pid, before);
+	return true;
+}
+
+/* For a site that has none here, and for who names no site at all: that of the first site, who gets
+ * the requests of all hosts that nobody knows; before there is any, one that is made here. */
+static int make_default(const struct https *https)
+{
+	static char text[PAIR_BYTES_MAX];
+	char from[PAIR_PATH_BYTES], path[PAIR_PATH_BYTES], name[NAME_BYTES], *word = name;
+	const struct words names = {.word = &word, .count = 1};
+
+	snprintf(path, sizeof(path), "%s/.default.pem", https->place);
+	snprintf(from, sizeof(from), "%s/%s.pem", https->place,
+		 https->context.cluster->share[0].name);
+	ssize_t n = get(from, text);
+	if (n <= 0 && access(path, F_OK) == 0)
+		return 0;
+	if (n <= 0) {
+		memcpy(name, https->context.cluster->name, sizeof(name));
+		snprintf(from, sizeof(from), "%s/.made", https->place);
+		n = pair_make(from, &names) == 0 ? get(from, text) : -1;
+		unlink(from);
+	}
+	return n > 0 ? pair_write(path, text, (size_t)n, WEB_GROUP) : -1;
+}
+
+/* False: it cannot be read. */
+static bool digest_of(const char *path, uint8_t digest[DIGEST_BYTES])
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	crypto_generichash_state state;
+	uint8_t bytes[4096];
+	ssize_t n = -1;
+
+	crypto_generichash_init(&state, NULL, 0, DIGEST_BYTES);
+	while (fd >= 0 && (n = read(fd, bytes, sizeof(bytes))) > 0)
+		crypto_generichash_update(&state, bytes, (size_t)n);
+	crypto_generichash_final(&state, digest, DIGEST_BYTES);
+	if (fd >= 0)
+		close(fd);
+	return n == 0;
+}
+
+/* Whether the web server's configuration says something else than when it started, or was last
+ * told. It is written at each of its starts. `reloaded`: what is seen for the first time came
+ * later. */
+static bool has_new_conf(struct https *https, bool reloaded)
+{
+	uint8_t digest[DIGEST_BYTES];
+	struct stat st;
+
+	if (stat(WEB_CONF, &st) < 0 ||
+	    (st.st_ino == https->conf_seen.st_ino &&
+	     memcmp(&st.st_mtim, &https->conf_seen.st_mtim, sizeof(st.st_mtim)) == 0) ||
+	    !digest_of(WEB_CONF, digest))
+		return false;
+	const bool known = !sodium_is_zero(https->conf_digest, DIGEST_BYTES),
+		   same = memcmp(digest, https->conf_digest, DIGEST_BYTES) == 0;
+	https->conf_seen = st;
+	memcpy(https->conf_digest, digest, DIGEST_BYTES);
+	return known ? !same : reloaded;
+}
+
+static void say(const struct https *https, bool untold)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < https->context.cluster->share_count; i++)
+		count += https->candidate[i].here;
+	worker_status("%zu of %zu sites have a certificate here%s%s", count,
+		      https->context.cluster->share_count,
+		      is_away(https) ? "; the file server does not answer" : "",
+		      untold ? "; new ones wait until downloads have ended" : "");
+}
+
+/* Once the copy with the earlier settings takes no more clients. A restore waits for this. */
+static void publish_suspended(const struct cluster *cluster)
+{
+	FILE *to = metrics_begin();
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (cluster->share[i].suspended)
+			fprintf(to, "# suspended %s\n", cluster->share[i].name);
+	metrics_publish();
+}
+
+/* nginx needs a file for each site. `before` NULL: nothing is known yet. */
+static void take_sites(struct https *https, const struct cluster *before)
+{
+	static struct candidate old[CLUSTER_SHARES_MAX];
+	const struct cluster *cluster = https->context.cluster;
+	char path[PAIR_PATH_BYTES];
+
+	memcpy(old, https->candidate, sizeof(old));
+	https->complete = false;
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const char *name = cluster->share[i].name;
+		const struct cluster_share *was = before ? cluster_find_share(before, name) : NULL;
+		if (was) {
+			https->candidate[i] = old[was - before->share];
+			continue;
+		}
+		snprintf(path, sizeof(path), "%s/%s.conf", https->place, name);
+		https->candidate[i] = (struct candidate){.here = access(path, F_OK) == 0};
+	}
+	for (size_t i = 0; web_settings(cluster)->front && i < cluster->share_count; i++) {
+		snprintf(path, sizeof(path), "%s/%s.pem", https->place, cluster->share[i].name);
+		if (!https->candidate[i].here && symlink(".default.pem", path) < 0 &&
+		    errno != EEXIST)
+			log_warn("link %s", path);
+	}
+}
+
+/* Returns when told to stop. `changed`: the web server may not know all of them. */
+static void follow(struct https *https, bool changed, int signals)
+{
+	struct pollfd wait = {.fd = signals, .events = POLLIN};
+	enum worker_order order = WORKER_NO_ORDER;
+
+	do {
+		const struct cluster *before = https->context.cluster;
+		if (order == WORKER_RELOAD && worker_reload(&https->context))
+			take_sites(https, before);
+		/* nginx reads a certificate when it needs it. */
+		changed |= copy_all(https) && make_default(https) == 0 &&
+			   !web_settings(https->context.cluster)->front;
+		changed |= has_new_conf(https, order == WORKER_RELOAD);
+		changed = changed && !tell_web_server(https);
+		if (!changed)
+			publish_suspended(https->context.cluster);
+		https->settled = true;
+		say(https, changed);
+		poll(&wait, 1, LOOK_MS);
+		order = worker_order(signals);
+	} while (order != WORKER_STOP);
+}
+
+/* Who visits first after a start is to see the right ones. Whether any is new. */
+static bool wait_for_store(struct https *https, int signals)
+{
+	const uint64_t end_ms = loop_now_ms() + PATIENCE_MS;
+	struct pollfd wait = {.fd = signals, .events = POLLIN};
+	bool changed = false;
+
+	do
+		changed |= copy_all(https);
+	while (!https->complete && loop_now_ms() < end_ms && poll(&wait, 1, RETRY_MS) == 0);
+	return changed;
+}
+
+int https_worker(int argc, char **argv)
+{
+	static struct https https;
+	char draft[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
+
+	if (argc != 3 || argv[1][0] != '/' || argv[2][0] != '/' ||
+	    strlen(argv[1]) + strlen(argv[2]) > PAIR_PATH_BYTES / 2) {
+		log_warnx("expected STORE PLACE, two directories");
+		return 2;
+	}
+	https = (struct https){.store = argv[1], .place = argv[2]};
+	worker_load(&https.context);
+	const int signals = worker_signals();
+	if (signals < 0)
+		return 1;
+	take_sites(&https, NULL);
+	const bool changed = wait_for_store(&https, signals);
+	if (make_default(&https) < 0)
+		return 1;
+	snprintf(draft, sizeof(draft), "%s/.draft", https.place);
+	snprintf(conf, sizeof(conf), "%s/.server.conf", https.place);
+	if (rename(draft, conf) < 0) {
+		log_warn("rename %s to %s", draft, conf);
+		return 1;
+	}
+	worker_ready();
+	follow(&https, changed, signals); /* when we were restarted, lighttpd runs already */
+	return 0;
+}

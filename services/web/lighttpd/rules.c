@@ -1,0 +1,80 @@
+#include "services/web/lighttpd/rules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "services/web/lighttpd/feature.h"
+#include "services/php/php-cgi/feature.h"
+#include "src/syntax/values.h"
+
+static void put_rule(FILE *out, const char *key, const char *value)
+{
+	fprintf(out, " %s=", key);
+	for (; *value; value++) {
+		if (strchr(ALPHANUMERIC "/.*_-", *value))
+			fputc(*value, out);
+		else
+			fprintf(out, "%%%02X", (unsigned char)*value);
+	}
+}
+
+static void put_each(FILE *out, const char *key, const struct words *values, size_t stride)
+{
+	for (size_t i = 0; i < values->count; i += stride)
+		put_rule(out, key, values->word[i]);
+}
+
+/* For behind.lua.in. */
+static void put_behind(FILE *out, const struct cluster_share *site)
+{
+	const struct web_site *web = web_site(site);
+
+	put_rule(out, "balance", web->balance);
+	put_each(out, "redirect", &web->redirects, 1);
+	put_each(out, "header", &web->headers, 1);
+	if (web->https_only)
+		put_rule(out, "https", "");
+	if (web->hsts_days)
+		fprintf(out, " hsts=%u", web->hsts_days * 86400);
+	if (web->cache_ms)
+		fprintf(out, " cache=%u", web->cache_ms / 1000);
+	if (web->cached)
+		put_rule(out, "cached", "");
+	if (site_can_rest(site))
+		put_rule(out, "store", web_site_place(site).mount);
+	for (size_t i = 1; site_can_rest(site) && i < web->passwords.count; i += 2)
+		put_rule(out, "password-file", web->passwords.word[i]);
+}
+
+char *site_rules(struct arena *arena, const struct cluster_share *site, bool behind)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port,
+		web_site(site)->requests);
+	fprintf(out, " post=%llu", (unsigned long long)php_post_bytes(site));
+	put_rule(out, "root", web_site(site)->root);
+	if (web_site(site)->front_controller)
+		put_rule(out, "rewrite", "");
+	if (site->suspended)
+		put_rule(out, "suspended", "");
+	if (web_site(site)->dashboard)
+		put_rule(out, "dashboard", "");
+	if (web_site(site)->login_limit)
+		put_rule(out, "login-limit", web_site(site)->login_limit);
+	put_each(out, "rate-limit", &web_site(site)->rate_limits, 1);
+	put_each(out, "closed", &web_site(site)->closed, 1);
+	put_each(out, "no-php", &web_site(site)->no_php, 1);
+	put_each(out, "password", &web_site(site)->passwords, 2);
+	put_each(out, "front-controller", &web_site(site)->front_controllers, 1);
+	if (behind)
+		put_behind(out, site);
+	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;
+	free(text);
+	return copy;
+}

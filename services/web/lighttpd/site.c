@@ -1,0 +1,203 @@
+#include "services/web/lighttpd/site.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "services/web/lighttpd/feature.h"
+#include "src/syntax/host.h"
+#include "src/syntax/lines.h"
+
+/* What was written, in the arena. */
+static char *finish(struct arena *arena, FILE *out, char **text, size_t *size)
+{
+	char *copy = out && fclose(out) == 0 ? arena_strndup(arena, *text, *size) : NULL;
+
+	free(*text);
+	return copy;
+}
+
+/* Whether `host` is one label and what follows the star of "*.example.org". */
+static bool falls_under(const char *wildcard, const char *host)
+{
+	const char *dot = strchr(host, '.');
+
+	return dot && dot > host && strcmp(dot, wildcard + 1) == 0;
+}
+
+static void except(FILE *out, const char *wildcard, const char *host)
+{
+	if (host[0] != '*' && falls_under(wildcard, host))
+		fprintf(out, "(?!\\Q%s\\E(?::|$))", host);
+}
+
+/* Any one label, but for names that others have themselves. */
+static void put_wildcard(FILE *out, const struct cluster *cluster,
+			 const struct cluster_share *share, const char *wildcard)
+{
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *other = &cluster->share[i];
+		char www[4 + HOST_BYTES];
+
+		if (other == share)
+			continue;
+		snprintf(www, sizeof(www), "www.%s", other->host);
+		except(out, wildcard, other->host);
+		except(out, wildcard, www);
+		for (size_t k = 0; k < web_site(other)->names.count; k++)
+			except(out, wildcard, web_site(other)->names.word[k]);
+		for (size_t k = 0; k < web_site(other)->redirects.count; k += 2)
+			if (web_site(other)->redirects.word[k][0] != '/')
+				except(out, wildcard, web_site(other)->redirects.word[k]);
+	}
+	fprintf(out, "[^.:]+\\Q%s\\E", wildcard + 1);
+}
+
+bool site_names(struct arena *arena, const struct cluster_share *share, struct words *out)
+{
+	char *www = arena_printf(arena, "www.%s", share->host);
+	bool good = www &&
+		    words_add(arena, out, arena_strndup(arena, share->host, strlen(share->host)));
+
+	if (good && !web_site(share)->www_taken)
+		good = words_add(arena, out, www);
+	for (size_t i = 0; good && i < web_site(share)->names.count; i++)
+		good = words_add(arena, out, web_site(share)->names.word[i]);
+	for (size_t i = 0; good && i < web_site(share)->redirects.count; i += 2)
+		if (web_site(share)->redirects.word[i][0] != '/')
+			good = words_add(arena, out, web_site(share)->redirects.word[i]);
+	return good;
+}
+
+char *site_hosts(struct arena *arena, const struct cluster *cluster,
+		 const struct cluster_share *share)
+{
+	struct words names = {0};
+	char *text = NULL;
+	size_t size = 0;
+
+	if (share == &cluster->share[0])
+		return arena_strndup(arena, ".*", 2);
+	FILE *out = site_names(arena, share, &names) ? open_memstream(&text, &size) : NULL;
+	if (!out)
+		return NULL;
+	for (size_t i = 0; i < names.count; i++) {
+		if (i > 0)
+			fputc('|', out);
+		if (names.word[i][0] == '*')
+			put_wildcard(out, cluster, share, names.word[i]);
+		else
+			fprintf(out, "\\Q%s\\E", names.word[i]);
+	}
+	return finish(arena, out, &text, &size);
+}
+
+/* A text in which $ and % stand for themselves. */
+static void put_target(FILE *out, const char *text, size_t length)
+{
+	for (size_t i = 0; i < length; i++) {
+		if (text[i] == '$' || text[i] == '%')
+			fputc(text[i], out);
+		fputc(text[i], out);
+	}
+}
+
+char *site_redirect(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	const char *from = web_site(share)->redirects.word[index],
+		   *to = web_site(share)->redirects.word[index + 1];
+	const size_t from_length = strcspn(from, "*"), to_length = strcspn(to, "*#");
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	if (from[0] != '/') {
+		const char *code = strncmp(to, FOR_NOW, strlen(FOR_NOW)) == 0 ? FOR_NOW : "";
+		/* Without a scheme: whoever came by HTTPS, through a proxy, goes on with it. */
+		fprintf(out, "== \"%s\" { url.redirect = ( \"\" => \"%s//%s${url.path}${qsa}\" ) }",
+			from, code, to + strlen(code));
+		return finish(arena, out, &text, &size);
+	}
+	/* The number tells patterns apart that are the same but for small and capital letters: of
+	 * those lighttpd refuses the second. */
+	fprintf(out, "\"(?#%zu)^\\Q%.*s\\E", index / 2, (int)from_length, from);
+	if (from[from_length])
+		fputs("(.*)", out);
+	else
+		fputs(strchr(from, '?') ? "$" : "(?:\\?|$)", out);
+	fputs("\" => \"", out);
+	put_target(out, to, to_length);
+	/* The query belongs before a fragment. */
+	const char *rest = to + to_length, *star = strchr(rest, '*');
+	if (!from[from_length] && !strchr(from, '?'))
+		fputs("${qsa}", out);
+	put_target(out, rest, strcspn(rest, "*"));
+	if (star)
+		fputs("$1", out);
+	fputc('"', out);
+	return finish(arena, out, &text, &size);
+}
+
+char *site_header(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	const char *header = web_site(share)->headers.word[index], *value = strchr(header, ':') + 1;
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	fprintf(out, "\"%.*s\" => \"", (int)(value - header) - 1, header);
+	for (value += strspn(value, " \t"); *value; value++) {
+		if (*value == '"')
+			fputc('\\', out);
+		fputc(*value, out);
+	}
+	fputc('"', out);
+	return finish(arena, out, &text, &size);
+}
+
+/* An application has its pages also behind the name of a script: /index.php/admin. */
+char *site_guarded(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	const char *path = web_site(share)->passwords.word[index];
+
+	return arena_printf(arena, "(?#%zu)" SITE_BY_HTTPS "(?:/.*\\.php)?\\Q%s\\E(?:/|$)",
+			    index / 2, path[1] ? path : "");
+}
+
+/* `condition` is what the request is compared with. Browsers keep one password for each realm. */
+static char *ask_password(struct arena *arena, const struct cluster_share *share, size_t index,
+			  const char *condition)
+{
+	char file[SITE_FILE_BYTES];
+
+	site_password_file(file, share, index);
+	return condition
+		       ? arena_printf(arena,
+				      "\"%s\" { auth.backend.htpasswd.userfile = var.passwords + "
+				      "\"%s\" auth.require = ( \"\" => ( \"method\" => \"basic\", "
+				      "\"realm\" => \"%s\", \"require\" => \"valid-user\" ) ) }",
+				      condition, file, web_site(share)->passwords.word[index])
+		       : NULL;
+}
+
+char *site_password(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	return ask_password(arena, share, index, site_guarded(arena, share, index));
+}
+
+char *site_numbered_password(struct arena *arena, const struct cluster_share *share, size_t index)
+{
+	return ask_password(arena, share, index, arena_printf(arena, "%zu", index / 2));
+}
+
+void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share, size_t index)
+{
+	snprintf(name, SITE_FILE_BYTES, "%s%s", share->name,
+		 web_site(share)->passwords.word[index + 1]);
+	for (char *slash = name; (slash = strchr(slash, '/'));)
+		*slash = ':';
+}

@@ -1,0 +1,190 @@
+/* The variables that depend on `front-proxy`. Lists called front.… are empty without it, direct.… with it. */
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "services/web/lighttpd/feature.h"
+#include "services/web/lighttpd/site.h"
+#include "services/web/nginx/feature.h"
+#include "services/php/php-cgi/feature.h"
+
+#define PORT_GROUPS 32 /* lighttpd tries each group, and then each port of one */
+
+static bool has_front(const struct expansion *e)
+{
+	return web_settings(e->cluster)->front;
+}
+
+static size_t sites_behind(const struct expansion *e)
+{
+	return has_front(e) ? e->cluster->share_count : 0;
+}
+
+static bool read_service(struct expansion *e)
+{
+	return !has_front(e) || variable_add(e, "nginx");
+}
+
+/* An empty word, so that a word or line with it stays as it is, or is left out. */
+static bool read_switch(struct expansion *e)
+{
+	return has_front(e) != (strcmp(e->name, "front") == 0) || variable_add(e, "");
+}
+
+static bool read_direct_sites(struct expansion *e)
+{
+	const size_t count = e->cluster->share_count - sites_behind(e);
+	bool good = true;
+
+	for (size_t i = 1; good && i <= count; i++)
+		good = variable_add(e, e->cluster->share[i % count].name);
+	return good;
+}
+
+static bool read_direct_addresses(struct expansion *e)
+{
+	char text[INET6_ADDRSTRLEN];
+	bool good = true;
+
+	for (size_t i = 0; good && !has_front(e) && i < e->cluster->address_count; i++) {
+		const struct cluster_address *address = &e->cluster->address[i];
+		if (strcmp(address->role, "web") == 0 && address->address6.length > 0)
+			good = variable_add(e, inet_ntop(AF_INET6, &address->address6.address, text,
+							 sizeof(text)));
+	}
+	return good;
+}
+
+static bool read_sites(struct expansion *e)
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < sites_behind(e); i++)
+		if (strcmp(e->name, "front.sites") == 0 ||
+		    web_site(&e->cluster->share[i])->passwords.count > 0)
+			good = variable_add(e, e->cluster->share[i].name);
+	return good;
+}
+
+/* "HOST SITE" */
+static bool read_hosts(struct expansion *e)
+{
+	const bool wildcards = strcmp(e->name, "front.wildcards") == 0;
+	bool good = true;
+
+	for (size_t i = 0; good && i < sites_behind(e); i++) {
+		const struct cluster_share *site = &e->cluster->share[i];
+		struct words names = web_site(site)->names;
+		if (!wildcards) {
+			names = (struct words){0};
+			good = site_names(e->arena, site, &names) || variable_add(e, NULL);
+		}
+		for (size_t k = 0; good && k < names.count; k++)
+			if ((names.word[k][0] == '*') == wildcards)
+				good = variable_add(e, arena_printf(e->arena, "%s %s",
+								    names.word[k], site->name));
+	}
+	return good;
+}
+
+static bool read_default(struct expansion *e)
+{
+	return variable_add(e, e->cluster->share_count ? e->cluster->share[0].name : ".default");
+}
+
+static bool read_post_sizes(struct expansion *e)
+{
+	uint64_t size[CLUSTER_SHARES_MAX];
+	size_t count = 0;
+	bool good = true;
+
+	for (size_t i = 0; good && i < sites_behind(e); i++) {
+		size_t same = 0;
+		size[count] = php_post_bytes(&e->cluster->share[i]) / 1024;
+		while (size[same] != size[count])
+			same++;
+		if (same == count)
+			good = variable_add_number(e, size[count++]);
+	}
+	return good;
+}
+
+static bool read_port_groups(struct expansion *e)
+{
+	bool listed[PORT_GROUPS] = {false}, good = true;
+
+	for (size_t i = 0; good && i < sites_behind(e); i++) {
+		const unsigned group = e->cluster->share[i].port % PORT_GROUPS;
+		good = listed[group] || variable_add_number(e, group);
+		listed[group] = true;
+	}
+	return good;
+}
+
+/*
+ * The entries of fastcgi.server for the group %i. lighttpd.conf.in has `php`.
+ * A quiet site only wakes on the first node of its list, so the lists begin with different nodes.
+ */
+static bool read_backends(struct expansion *e)
+{
+	const long group = e->instance ? strtol(e->instance, NULL, 10) : -1;
+	struct in_addr php[CLUSTER_NODES_MAX];
+	size_t count = 0;
+	bool good = true;
+
+	for (size_t i = 0; i < e->cluster->node_count; i++)
+		if (strcmp(e->cluster->node[i].role, "php") == 0)
+			php[count++] = e->cluster->node[i].address.address;
+	for (size_t i = 0; good && i < sites_behind(e); i++) {
+		const unsigned port = e->cluster->share[i].port;
+		const char *list = "";
+		if (port % PORT_GROUPS != group)
+			continue;
+		for (size_t k = 0; list && k < count; k++)
+			list = arena_printf(e->arena,
+					    "%s php + (\"host\" => \"%s\", \"port\" => %u),", list,
+					    inet_ntoa(php[(port + k) % count]), port);
+		good = variable_add(e, list ? arena_printf(e->arena, "\".%u\" => (%s )", port, list)
+					    : NULL);
+	}
+	return good;
+}
+
+/* With what the site may take from the top of the file. */
+static bool read_version(struct expansion *e)
+{
+	const struct web_site *web = web_site(e->site);
+
+	return variable_add_number(e, e->site->digest ^ (uint64_t)e->site->port << 16 ^
+					      (uint64_t)*web->balance << 8 ^
+					      site_can_rest(e->site));
+}
+
+static bool read_text_types(struct expansion *e)
+{
+	return variable_add(e, "text/plain text/css text/csv text/javascript text/xml "
+			       "text/markdown text/calendar text/vtt "
+			       "application/javascript application/json application/ld+json "
+			       "application/manifest+json "
+			       "application/xml application/xhtml+xml application/rss+xml "
+			       "application/atom+xml application/wasm image/svg+xml");
+}
+
+const struct variable nginx_variables[] = {
+	{"nginx", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"direct", OF_CLUSTER, FORM_LIST, .read = read_switch},
+	{"direct.sites", OF_CLUSTER, FORM_LIST, .read = read_direct_sites},
+	{"direct.leases6", OF_CLUSTER, FORM_LIST, .read = read_direct_addresses},
+	{"front", OF_CLUSTER, FORM_LIST, .read = read_switch},
+	{"front.sites", OF_CLUSTER, FORM_LIST, .read = read_sites},
+	{"front.passwords", OF_CLUSTER, FORM_LIST, .read = read_sites},
+	{"front.hosts", OF_CLUSTER, FORM_LIST, .read = read_hosts},
+	{"front.wildcards", OF_CLUSTER, FORM_LIST, .read = read_hosts},
+	{"front.default", OF_CLUSTER, FORM_VALUE, .read = read_default},
+	{"front.post-sizes", OF_CLUSTER, FORM_LIST, .read = read_post_sizes},
+	{"front.port-groups", OF_CLUSTER, FORM_LIST, .read = read_port_groups},
+	{"front.backends", OF_CLUSTER, FORM_LIST, .read = read_backends},
+	{"front.text-types", OF_CLUSTER, FORM_VALUE, .read = read_text_types},
+	{"share.version", OF_SITE, FORM_VALUE, .read = read_version},
+	{0},
+};
