@@ -1,5 +1,6 @@
 """The manual: its links, its layout, its tables of keys, and the examples that can be run."""
 
+import json
 import os
 import pathlib
 import re
@@ -12,10 +13,15 @@ from supervised import BINARY, SANITIZED
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 PAGES = [page for folder in ("", "docs", "bench", "src", "services", "image", "tests") for page in
-         (TOP / folder).glob("*.md" if folder in ("", "docs") else "**/*.md")]
+         (TOP / folder).glob("**/*.md" if folder else "*.md")]
 # A code block, also one that is indented in a list: its indentation, its language and its lines.
 FENCE = re.compile(r"^( *)```(.*)\n((?:.*\n)*?)\1```$", re.M)
 LINK = re.compile(r"\[([^]]*)\]\([^) ]+\)")
+# A page that a comment or a message names.
+PAGE_NAME = re.compile(r"(?<![\w./*$-])[\w./-]*\w\.md\b(?:#[\w-]+)?")
+# These need no running cluster. All other commands are written with -H.
+LOCAL_COMMANDS = ("check", "cluster connect", "cluster create", "demo", "image", "import", "keygen", "updates", "worker")
+OPTION = re.compile(r"--[\w-]+")
 PROSE_COLUMNS = 100
 ROW_COLUMNS = 160
 
@@ -34,11 +40,49 @@ def leads_somewhere(page, target):
     return to.exists() and (not anchor or anchor in anchors(to))
 
 
+def targets(page):
+    return [target for target in re.findall(r"\]\(([^) ]+)\)", page.read_text(encoding="utf-8")) if "://" not in target]
+
+
 def test_every_link_leads_somewhere():
-    links = [(page, target) for page in PAGES for target in re.findall(r"\]\(([^) ]+)\)", page.read_text(encoding="utf-8"))
-             if not target.startswith("http")]
+    links = [(page, target) for page in PAGES for target in targets(page)]
     assert len(links) > 100
     assert [f"{page.relative_to(TOP)}: {target}" for page, target in links if not leads_somewhere(page, target)] == []
+
+
+def test_the_index_lists_every_page():
+    index = TOP / "docs/README.md"
+    assert set(index.parent.rglob("*.md")) - {index.parent / target for target in targets(index)} == {index}
+
+
+def test_every_page_that_a_message_or_comment_names_exists():
+    """A name is a path from the top, from the manual, or from the file's own folder."""
+    found = subprocess.check_output(["grep", "-rIlF", ".md", "build.sh", "supervisor.c", "README.md", "bench", "client", "docs", "image",
+                                     "profiles", "services", "src", "tests"], cwd=TOP, text=True).splitlines()
+    named = [(path, name) for path in found for name in PAGE_NAME.findall(LINK.sub("", (TOP / path).read_text("utf-8", "replace")))]
+    assert len(named) > 50
+    dead = [f"{path}: {name}" for path, name in named
+            if not any(leads_somewhere(TOP / start, name) for start in ("README.md", "docs/README.md", path))]
+    assert not dead, "\n".join(dead)
+
+
+def commands(page):
+    """What follows each `supervisor` in the page's shell blocks."""
+    script = "".join(lines for _, language, lines in FENCE.findall(page.read_text(encoding="utf-8")) if language == "sh")
+    return re.findall(r"(?<!\S)supervisor ([^#|;\n]*)", script.replace("\\\n", ""))
+
+
+def test_commands_have_one_form_and_only_verbs_and_options_of_the_program():
+    """The manual once wrote `ctl data1 why`, `supervisor why` and `supervisor -H hosting why` for the same thing."""
+    verbs = {row["verb"] for row in json.loads(subprocess.check_output([BINARY, "help", "--json"]))}
+    remote = [(page, line) for page in (TOP / "README.md", *TOP.glob("docs/**/*.md")) for line in commands(page)
+              if not line.startswith(LOCAL_COMMANDS)]
+    assert len(remote) > 50
+    for page, line in remote:
+        form = re.fullmatch(r"-H hosting (?:--node \w+ )?(\S+)(.*)", line.partition(" -- ")[0])
+        assert form and form[1] in verbs, f"{page}: {line}"
+        known = OPTION.findall(subprocess.check_output([BINARY, "help", form[1]], text=True))
+        assert set(OPTION.findall(form[2])) <= set(known), f"{page}: {line}"
 
 
 def is_unbreakable(line):
@@ -94,10 +138,10 @@ def test_every_page_is_laid_out_for_reading():
     assert not faults, "\n".join(faults)
 
 
-def test_every_test_that_the_security_page_names_exists():
-    named = re.findall(r"\[`(test_\w+)`\]\(\.\./([^)]+)\)", (TOP / "docs/SECURITY.md").read_text(encoding="utf-8"))
+def test_every_test_that_the_isolation_page_names_exists():
+    named = re.findall(r"\[`(test_\w+)`\]\(([^)]+)\)", (TOP / "tests/ISOLATION.md").read_text(encoding="utf-8"))
     assert len(named) > 30
-    assert [name for name, path in named if f"def {name}(" not in (TOP / path).read_text(encoding="utf-8")] == []
+    assert [name for name, path in named if f"def {name}(" not in (TOP / "tests" / path).read_text(encoding="utf-8")] == []
 
 
 def blocks(page, heading):
@@ -110,7 +154,7 @@ def test_the_first_cluster_file_and_its_config_disks_are_right(tmp_path):
     """As printed. The other nodes' sections, which the page leaves to its reader, are made like the one that it shows."""
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "supervisor").symlink_to(BINARY)
-    keys, cluster, disks = blocks("BY-HAND.md", "Cluster file and config disks")
+    keys, cluster, disks = blocks("advanced/by-hand.md", "Cluster file and config disks")
 
     def run(commands):
         subprocess.run(["bash", "-e"], input=commands.replace("/srv/vm", str(tmp_path)), text=True, cwd=tmp_path, check=True,
