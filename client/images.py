@@ -48,7 +48,7 @@ def load(folder: str | None, roles: set[str]) -> dict[str, Image]:
 
 
 def write_seeded(image: Image, seed: str, out: IO[bytes]) -> str:
-    """Writes the disk up to the end of the image in slot a, with a seed in its boot partition (docs/DISK.md). Returns the checksum."""
+    """Writes the disk up to the end of the image in slot a, with a seed in its boot partition (docs/reference/formats.md). Returns the checksum."""
     boot = (image.folder / "boot.img").read_bytes()
     # In a GPT entry, the first sector comes 24 bytes before the name.
     start = 512 * struct.unpack_from("<Q", boot, boot.index("supervisor-boot".encode("utf-16-le")) - 24)[0]

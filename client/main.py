@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -BEs
-"""supervisor -H CLUSTER …, on the operator's machine (docs/CLIENT.md). The program runs this script, with its own path in $SUPERVISOR."""
+"""supervisor -H CLUSTER …, on the operator's machine (docs/reference/commands.md). The program runs this, with its own path in $SUPERVISOR."""
 
 import contextlib
 import json

@@ -94,7 +94,7 @@ def examine(transport: Transport) -> dict[Node, Facts]:
             raise ClientError(f"the cluster cannot spare a node now: {node.name} is the only {node.role} node")
     facts = {node: waiting.ask(transport, node, "machine") for node in nodes}
     if others := [node.name for node in nodes if not {facts[node]["running"], facts[node]["permanent"]} <= {"a", "b"}]:
-        raise ClientError(f"{others[0]} was not booted from a disk image: give it one, as BY-HAND.md describes")
+        raise ClientError(f"{others[0]} was not booted from a disk image: give it one (docs/advanced/by-hand.md#upgrades-by-one-command)")
     return facts
 
 

@@ -37,7 +37,7 @@ put_documents() {
 	put 644 "$TOP/README.md" "$documents/README.md"
 	install -D -m 644 -t "$ROOT/$documents/services/operation/monitor" "$TOP"/services/operation/monitor/{alerts.yml,grafana.json}
 	ln -s operation/monitor "$ROOT/$documents/services/monitor" # a Prometheus may name this path
-	find "$TOP/docs" \( -name '*.md' -o -name '*.svg' \) -exec install -D -m 644 -t "$ROOT/$documents/docs" {} +
+	(cd "$TOP" && find docs -type f -exec install -D -m 644 {} "$ROOT/$documents/{}" \;)
 	{
 		printf 'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\n\nFiles: *\nCopyright: the authors of supervisor\nLicense: %s\n' "$LICENSE"
 		sed 's/^$/./; s/^/ /' "$TOP/LICENSE"

@@ -15,13 +15,13 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 TABLE = re.compile(r"(?<=\| key \| default \| meaning \|\n\|---\|---\|---\|\n)(?:\|.*\n)+")
 # Where a file's keys are in the manual: a page, and a section of it. None: all other sections.
 PLACES = {
-    "cluster.conf": [("CLUSTER-FILE.md", "The top of the file")],
-    "[node NAME] of cluster.conf": [("CLUSTER-FILE.md", "`[node NAME]`")],
-    "[address NAME] of cluster.conf": [("CLUSTER-FILE.md", "`[address NAME]`")],
-    "[site NAME] of cluster.conf": [("CLUSTER-FILE.md", "`[site NAME]`")],
-    "node.conf": [("CLUSTER-FILE.md", "node.conf")],
-    "a profile": [("SERVICES.md", "Profile keys")],
-    "a service's file": [("SERVICES.md", None), ("SANDBOX.md", None)],
+    "cluster.conf": [("reference/cluster-file.md", "The top of the file")],
+    "[node NAME] of cluster.conf": [("reference/cluster-file.md", "`[node NAME]`")],
+    "[address NAME] of cluster.conf": [("reference/cluster-file.md", "`[address NAME]`")],
+    "[site NAME] of cluster.conf": [("reference/cluster-file.md", "`[site NAME]`")],
+    "node.conf": [("reference/cluster-file.md", "node.conf")],
+    "a profile": [("advanced/services.md", "Profile keys")],
+    "a service's file": [("advanced/services.md", None), ("advanced/sandbox.md", None)],
 }
 
 
@@ -138,11 +138,11 @@ def keys_are_in_manual(build, write):
 
 
 def variables_are_in_manual():
-    page = read("docs/VARIABLES.md")
+    page = read("docs/advanced/variables.md")
     names = [name for path in [*sources("src/*/*.c"), *sources("services/*/*/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
     if "node" not in names:
         yield "found no table of variables"
-    yield from (f"docs/VARIABLES.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)
+    yield from (f"docs/advanced/variables.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)
 
 
 def verbs_are_in_manual(build):

@@ -1,4 +1,4 @@
-"""Makes a bootable disk of an image. docs/DISK.md has the format, and services/operation/machine reads it."""
+"""Makes a bootable disk of an image. docs/reference/formats.md has the format, and services/operation/machine reads it."""
 
 import hashlib
 import io

@@ -10,7 +10,7 @@
 #include "src/syntax/values.h"
 #include "src/clusterfile/site_files.h"
 
-/* docs/CLUSTER-FILE.md says why these. */
+/* docs/reference/cluster-file.md says why these. */
 #define ADDRESS_HOLD_MS 3000
 #define LEASE_MS	1000
 #define NFS_LEASE_MS	35000

@@ -1,7 +1,7 @@
 /*
  * Parses the cluster file (cluster.conf, the same on all nodes) and the node file (node.conf: this
- * node's name and secrets). docs/CLUSTER-FILE.md has the keys. Unknown or repeated keys, sections
- * and names are refused.
+ * node's name and secrets). docs/reference/cluster-file.md has the keys. Unknown or repeated keys,
+ * sections and names are refused.
  */
 #ifndef SUPERVISOR_CLUSTERFILE_PARSE_H
 #define SUPERVISOR_CLUSTERFILE_PARSE_H

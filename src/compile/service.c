@@ -21,7 +21,7 @@ bool service_name_good(const char *name)
 	return begins_well(name) && (!*end || *end == '@') && strlen(name) < SERVICE_NAME_BYTES;
 }
 
-/* What a file does not say. docs/SERVICES.md gives the reasons. */
+/* What a file does not say. docs/advanced/services.md gives the reasons. */
 static void set_defaults(struct service_def *def)
 {
 	def->kind = SERVICE_DAEMON;

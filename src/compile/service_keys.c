@@ -1,4 +1,5 @@
-/* The keys of a service file: one table. docs/SERVICES.md and SANDBOX.md are the same in words. */
+/* The keys of a service file: one table. docs/advanced/services.md and docs/advanced/sandbox.md are
+ * the same in words. */
 #include "src/compile/service_keys.h"
 
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Setters of the keys that build a service's cage: docs/SANDBOX.md. */
+/* Setters of the keys that build a service's cage: docs/advanced/sandbox.md. */
 #include "src/compile/service_keys.h"
 
 #include <linux/securebits.h>

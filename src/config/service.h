@@ -1,6 +1,7 @@
 /*
  * A service as its file describes it: everything typed, checked and expanded; nothing here changes
- * while it runs. The grammar is docs/SERVICES.md; the keys are one table in service_keys.c.
+ * while it runs. The grammar is docs/advanced/services.md; the keys are one table in
+ * service_keys.c.
  */
 #ifndef SUPERVISOR_CONFIG_SERVICE_H
 #define SUPERVISOR_CONFIG_SERVICE_H

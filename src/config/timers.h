@@ -1,8 +1,8 @@
 /*
  * All times of a cluster's failover, derived from one knob (`lease` of cluster.conf), and the
  * inequalities between them that make it safe and quick. `supervisor check` and every start refuse
- * a configuration in which one does not hold; `supervisor timers` prints them. docs/FAILOVER.md has
- * the reasons. Pure: no clock in here.
+ * a configuration in which one does not hold; `supervisor timers` prints them.
+ * docs/concepts/failover.md has the reasons. Pure: no clock in here.
  */
 #ifndef SUPERVISOR_CONFIG_TIMERS_H
 #define SUPERVISOR_CONFIG_TIMERS_H

@@ -1,4 +1,5 @@
-/* The size of this machine, from which services derive their settings (docs/SIZES.md). */
+/* The size of this machine, from which services derive their settings
+ * (docs/reference/limits.md). */
 #ifndef SUPERVISOR_KERNEL_CAPACITY_H
 #define SUPERVISOR_KERNEL_CAPACITY_H
 

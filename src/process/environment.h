@@ -1,5 +1,5 @@
 /* The environment of a service's program, put together in its own process between fork and exec:
- * docs/SERVICES.md, "Environment". */
+ * docs/advanced/services.md, "Environment". */
 #ifndef SUPERVISOR_PROCESS_ENVIRONMENT_H
 #define SUPERVISOR_PROCESS_ENVIRONMENT_H
 

@@ -51,7 +51,7 @@ class Cluster(nodes.Cluster):
             return os.pread(disk.fileno(), 4, 8192 + 0xe0)
 
     def upgrade(self, node):
-        """As docs/OPERATE.md has it."""
+        """As docs/operate/upgrade.md has it."""
         assert self.do(node, "version") == version_in(self.earlier_build), f"{node} does not run the earlier release"
         if node in faults.DATA:
             assert self.features() == self.first_features, "the filesystem has changed its format under a node of the earlier release"

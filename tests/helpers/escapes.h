@@ -1,4 +1,5 @@
-/* The attempts of escapes.c: name, what is tried (a row of ESCAPES.md), and the try. */
+/* The attempts of escapes.c: name, what is tried (a row of tests/system/ESCAPES.md), and the
+ * try. */
 
 /* another program, another process */
 ATTEMPT(shell, "start a shell", execve("/bin/sh", shell_argv, no_env))

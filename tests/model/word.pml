@@ -6,7 +6,7 @@
  *
  * What was written stands for itself: one bit a write. An operator's word gives up what only the
  * other disk has. `memory` is that of the voters. It may be lost once the disk that was given up knows
- * itself; before, nobody could (docs/FAILOVER.md, "Limits").
+ * itself; before, nobody could (docs/concepts/failover.md, "Limits").
  *
  * Mutants: UNNOTED (who meets a peer that goes on has nothing noted on its disk), UNNUMBERED (words
  * have no number on the disk), UNASKED (nobody asks the voters), UNLEARNED (what they say is not

@@ -289,8 +289,8 @@ static bool knows_word(const struct storage_world *w, unsigned k, unsigned i)
 	       (k == !i && n->drbd.attached && n->drbd.term > term);
 }
 
-/* docs/FAILOVER.md, "Limits": node i, whose disk was given up, has listened for as long as it takes
- * to hear whoever is alive, and nobody who knows could speak with it. */
+/* docs/concepts/failover.md, "Limits": node i, whose disk was given up, has listened for as long as
+ * it takes to hear whoever is alive, and nobody who knows could speak with it. */
 static bool has_no_chance(const struct storage_world *w, unsigned i)
 {
 	const struct storage_drbd *d = &w->node[i].drbd;

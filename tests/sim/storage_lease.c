@@ -139,7 +139,7 @@ static void told(struct storage_world *w, unsigned i, const struct lease_action 
 }
 
 /* What is out of date may be read for as long as it takes to notice that the link is lost, where
- * the other one has noticed already: docs/FAILOVER.md, "Limits". */
+ * the other one has noticed already: docs/concepts/failover.md, "Limits". */
 static void read_one(struct storage_world *w, unsigned i, unsigned lease)
 {
 	struct storage_node *n = &w->node[i];

@@ -20,7 +20,7 @@ deny-write-execute = yes
 umask = 077
 """
 
-# Tenths. Those above 23 mount something, but for virtual machines and the agent, the host's hand in the machine (docs/SECURITY.md).
+# Tenths. Those above 23 mount something, but for virtual machines and the agent, the host's hand in the machine (docs/concepts/security.md).
 MOST = {"log": 10, "gossip": 10, "address": 21, "dlm": 21, "drbd": 22, "fence": 22, "hear-changes": 23, "dlm-cluster": 24, "ocfs2-check": 22,
         "nfs-clients": 31, "ocfs2": 28, "nfsd": 33, "cachefiles": 34, "netns": 38, "share": 40, "https-store": 40, "ssh-store": 40, "agent": 44,
         "vm": 25, "spare-web": 25, "backup": 36}  # backup confines its programs further
@@ -62,7 +62,8 @@ def test_the_tightest_first(two):
 def test_every_key_that_it_names_is_one(two):
     """What `supervisor audit NAME` says would close a question stands in the table of keys."""
     docs = pathlib.Path(__file__).parents[2] / "docs"
-    rows = [line.split("|")[1] for page in ("SERVICES.md", "SANDBOX.md") for line in (docs / page).read_text().splitlines() if line.startswith("| `")]
+    rows = [line.split("|")[1] for page in ("advanced/services.md", "advanced/sandbox.md")
+            for line in (docs / page).read_text().splitlines() if line.startswith("| `")]
     keys = {question["key"] for question in audit(*two)["open"]["open"]}
     assert len(keys) > 15
     assert [key for key in keys if not any(f"`{key}`" in row for row in rows)] == []

@@ -16,8 +16,8 @@ from supervised import BINARY
 from test_manual import TOP, blocks
 
 KEY = "operator-key = admin ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43 + "\n"
-EXAMPLE = blocks("INSTALL.md", "Create the cluster")[1] + KEY
-OWN = blocks("OWN-HOSTS.md", "Create the cluster")[1] + KEY
+EXAMPLE = blocks("start/install.md", "Create the cluster")[1] + KEY
+OWN = blocks("advanced/own-hosts.md", "Create the cluster")[1] + KEY
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ def states(cluster, index):
 
 
 def test_a_key_is_changed_while_all_go_on(four):
-    """As docs/CLUSTER-FILE.md tells the operator to do it; every step leaves the cluster as it is."""
+    """As docs/advanced/by-hand.md tells the operator to do it; every step leaves the cluster as it is."""
     changed = four.nodes[1]
     old_secret = changed.secret
     forget(four)

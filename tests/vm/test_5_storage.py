@@ -191,7 +191,7 @@ def reboot(cluster, node):
 
 
 def test_a_filesystem_with_an_error_in_it_is_written_to_by_the_other_machine_until_it_is_repaired(cluster):
-    """The steps are those of docs/OPERATE.md, "Repair the filesystem"."""
+    """The steps are those of docs/troubleshoot/recovery.md, "Repair the filesystem"."""
     cluster.wait_home()  # data1 stops first: what data2 has made would be only in data2's journal on data1's disk
     assert makes_directory(cluster, 77)
     for node in of_role("data"):

@@ -1,4 +1,4 @@
-"""WordPress is backed up, vandalised, restored, and rebuilt on empty machines, by the commands of OPERATE.md. One story, in order."""
+"""WordPress is backed up, vandalised, restored, and rebuilt on empty machines, by the commands of the manual. One story, in order."""
 
 import concurrent.futures
 import contextlib

@@ -86,7 +86,7 @@ def archive_of(files):
 
 
 def config_drive(cloud):
-    """As BY-HAND.md makes it, for web13."""
+    """As docs/advanced/by-hand.md makes it, for web13."""
     keys = json.loads(cloud.supervisor("keygen", "--json").stdout)
     text = (f"cluster = by-hand\nvoters = web13\ngateway = {address_of(1)}\n{operator_key(cloud)}"
             f"[node web13]\nrole = web\naddress = {address_of(13)}/24\nkey = {keys['key']}\n"

@@ -1,4 +1,4 @@
-"""Two hosts and a witness get a cluster, by the commands of OWN-HOSTS.md. The tests are one story, in order."""
+"""Two hosts and a witness get a cluster, by the commands of docs/advanced/own-hosts.md. The tests are one story, in order."""
 
 import concurrent.futures
 import os
@@ -25,7 +25,7 @@ class OnOwnHosts(Hosting):
         self.a, self.b, self.c = map(rack.add_host, (2, 3, 4))
 
     def create(self, *words, change=("", ""), code=0):
-        manual = re.search(r"(?s)```ini\n(.*?)```", pathlib.Path(TOP, "docs/OWN-HOSTS.md").read_text())[1]
+        manual = re.search(r"(?s)```ini\n(.*?)```", pathlib.Path(TOP, "docs/advanced/own-hosts.md").read_text())[1]
         text = re.sub(r"(?m)^(nameserver|timeserver|data-disk).*", "", manual) + SMALL
         (self.cloud.folder / "hosting.conf").write_text(f"{text.replace(*change)}operator-key = admin {(self.cloud.folder / 'key.pub').read_text()}")
         return self.cloud.supervisor(*CREATE, *words, code=code)

@@ -1,4 +1,4 @@
-"""Six rented machines with Debian become a cluster, by the commands of INSTALL.md. The tests are one story, in order."""
+"""Six rented machines with Debian become a cluster, by the commands of docs/start/install.md. The tests are one story, in order."""
 
 import contextlib
 import os

@@ -1,4 +1,4 @@
-/* The NFS server's settings for a machine (docs/SIZES.md). Pure. */
+/* The NFS server's settings for a machine (docs/reference/limits.md). Pure. */
 #ifndef SUPERVISOR_SERVICES_NFSD_SIZES_H
 #define SUPERVISOR_SERVICES_NFSD_SIZES_H
 

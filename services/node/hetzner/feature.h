@@ -1,4 +1,4 @@
-/* Assigns a Floating IP of Hetzner Cloud to the holder of a lease (docs/NETWORK.md). */
+/* Assigns a Floating IP of Hetzner Cloud to the holder of a lease (docs/operate/network.md). */
 #ifndef SUPERVISOR_SERVICES_HETZNER_FEATURE_H
 #define SUPERVISOR_SERVICES_HETZNER_FEATURE_H
 

@@ -1,4 +1,4 @@
-/* Keeps the kernel's log, and turns its faults into events (docs/KERNEL-LOG.md). */
+/* Keeps the kernel's log, and turns its faults into events (docs/troubleshoot/symptoms.md). */
 #ifndef SUPERVISOR_SERVICES_KERNEL_FEATURE_H
 #define SUPERVISOR_SERVICES_KERNEL_FEATURE_H
 

@@ -1,5 +1,5 @@
 /*
- * A node's network cards, and the cluster's own network over them (docs/NETWORK.md).
+ * A node's network cards, and the cluster's own network over them (docs/operate/network.md).
  *
  *   cluster0   VXLAN: one Ethernet segment, on which addresses move as they do on a switch
  *   wg0        WireGuard, which carries it; sources.h checks each frame against its sender

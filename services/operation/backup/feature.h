@@ -1,5 +1,6 @@
 /*
- * Backups by restic, and the commands that replace, copy or delete a site's data (docs/BACKUP.md).
+ * Backups by restic, and the commands that replace, copy or delete a site's data
+ * (docs/operate/backup.md).
  *
  * The service `backup` runs on both data nodes. Only the holder of backup_address() is active,
  * because it has the database server. The verbs send it a request (request.h).

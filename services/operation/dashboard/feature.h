@@ -1,4 +1,4 @@
-/* The status page and its diagram (docs/MONITORING.md). */
+/* The status page and its diagram (docs/operate/monitor.md). */
 #ifndef SUPERVISOR_SERVICES_DASHBOARD_FEATURE_H
 #define SUPERVISOR_SERVICES_DASHBOARD_FEATURE_H
 

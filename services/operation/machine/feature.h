@@ -1,5 +1,6 @@
 /*
- * A node that boots from its own disk (docs/DISK.md). image/baking/disk.py makes that disk.
+ * A node that boots from its own disk (docs/advanced/images.md). image/baking/disk.py makes that
+ * disk.
  *
  *   boot.c        the first program: drivers, stored settings, the time limit of a trial
  *   seed.c        the configuration of a node that has not joined a cluster

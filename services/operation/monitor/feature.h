@@ -1,6 +1,6 @@
 /*
  * Metrics, events, and the reports in which nodes tell each other of their state
- * (docs/MONITORING.md).
+ * (docs/operate/monitor.md).
  *
  *   monitor    all nodes    records the node's events, and sends its report
  *   collector  data nodes   keeps the latest report of each node in memory

@@ -1,4 +1,4 @@
-/* Tells a person of each problem and of its end, by mail or webhook (docs/MONITORING.md). */
+/* Tells a person of each problem and of its end, by mail or webhook (docs/operate/monitor.md). */
 #ifndef SUPERVISOR_SERVICES_NOTIFY_FEATURE_H
 #define SUPERVISOR_SERVICES_NOTIFY_FEATURE_H
 

@@ -1,5 +1,5 @@
 /*
- * Operators' commands over SSH (docs/CLIENT.md). The other end is in client/.
+ * Operators' commands over SSH (docs/reference/commands.md). The other end is in client/.
  *
  *   sshd (operator-ssh)   authenticates the key, and has no privileges
  *   login.c               its login shell: passes the session and the key's fingerprint on

@@ -1,4 +1,4 @@
-/* Forwards the services' logs to a syslog server, over TCP (docs/MONITORING.md). */
+/* Forwards the services' logs to a syslog server, over TCP (docs/operate/monitor.md). */
 #ifndef SUPERVISOR_SERVICES_SYSLOG_FEATURE_H
 #define SUPERVISOR_SERVICES_SYSLOG_FEATURE_H
 

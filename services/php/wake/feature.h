@@ -1,4 +1,5 @@
-/* Sites with `idle-stop` have services on a php node only while they are used: docs/MANY-SITES.md. */
+/* Sites with `idle-stop` have services on a php node only while they are used:
+ * docs/sites/resting.md. */
 #ifndef SUPERVISOR_SERVICES_WAKE_FEATURE_H
 #define SUPERVISOR_SERVICES_WAKE_FEATURE_H
 

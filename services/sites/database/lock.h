@@ -1,9 +1,9 @@
 /*
  * The lock that only one process of the cluster can hold: whoever runs the database server. It is
  * one of the kernel's lock manager, which the filesystem under the server's files uses as well
- * (dlm/README.md). So it is free when its last holder's process has ended, all that this
- * had begun to write included, or when his machine cannot write any more, as the fencing decides:
- * never by a clock.
+ * (services/storage/dlm/README.md). So it is free when its last holder's process has ended, all
+ * that this had begun to write included, or when his machine cannot write any more, as the fencing
+ * decides: never by a clock.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LOCK_H
 #define SUPERVISOR_SERVICES_DATABASE_LOCK_H

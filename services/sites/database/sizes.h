@@ -1,4 +1,4 @@
-/* The server's settings for a machine (docs/SIZES.md). Pure. */
+/* The server's settings for a machine (docs/reference/limits.md). Pure. */
 #ifndef SUPERVISOR_SERVICES_DATABASE_SIZES_H
 #define SUPERVISOR_SERVICES_DATABASE_SIZES_H
 

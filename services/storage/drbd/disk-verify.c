@@ -9,7 +9,7 @@
  *    ROUNDS times. Each round writes to both disks, so no write stays in flight through all of them.
  * 3. Both versions of such a block are stored before it is recorded.
  * 4. Recorded blocks are compared again and again: a repair or any write ends a difference.
- * 5. Neither DRBD's state nor a compared block is changed. docs/VERIFY.md says why.
+ * 5. Neither DRBD's state nor a compared block is changed. docs/operate/machines.md says why.
  */
 #include <errno.h>
 #include <fcntl.h>

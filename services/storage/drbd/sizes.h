@@ -1,6 +1,6 @@
 /*
- * DRBD's settings for a machine (docs/SIZES.md). Pure. DRBD neither compares these with the peer's
- * nor sends them to it, so the two nodes may differ.
+ * DRBD's settings for a machine (docs/reference/limits.md). Pure. DRBD neither compares these with
+ * the peer's nor sends them to it, so the two nodes may differ.
  */
 #ifndef SUPERVISOR_SERVICES_DRBD_SIZES_H
 #define SUPERVISOR_SERVICES_DRBD_SIZES_H

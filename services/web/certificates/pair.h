@@ -3,7 +3,7 @@
  * those of its authorities may follow. Looked into and made by OpenSSL's own program.
  *
  * A site may have several, STORE/KIND/SITE.pem; STORE/SITE.pem is a link to the one that visitors
- * see (docs/HTTPS.md, "Where certificates are stored").
+ * see (docs/reference/formats.md, "Where certificates are stored").
  */
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_PAIR_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_PAIR_H

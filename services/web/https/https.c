@@ -7,7 +7,7 @@
  * server may be away), to PLACE, in memory, where lighttpd may read it: SITE.pem, and SITE.conf,
  * which says so to lighttpd. One that lighttpd refuses in a trial is not copied. While a site has none there, or the file server has not answered since
  * this machine's start, it answers with one that is made here. When something has changed, lighttpd
- * is told to begin anew beside itself (docs/HTTPS.md); likewise when its configuration is
+ * is told to begin anew beside itself (docs/sites/https.md); likewise when its configuration is
  * another one: a site was added, changed or removed.
  */
 #include <errno.h>

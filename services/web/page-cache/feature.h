@@ -1,4 +1,5 @@
-/* nginx stores and serves the pages. This feature decides which, and purges: docs/PAGE-CACHE.md. */
+/* nginx stores and serves the pages. This feature decides which, and purges:
+ * docs/sites/cache.md. */
 #ifndef SUPERVISOR_SERVICES_PAGE_CACHE_FEATURE_H
 #define SUPERVISOR_SERVICES_PAGE_CACHE_FEATURE_H
 
