@@ -1,0 +1,97 @@
+"""A newcomer types the commands of docs/start/wordpress.md, as printed, and gets a blog.
+
+The cluster consists of processes, so NFS, quotas and `cluster create` are left to tests/vm. Debian's WordPress stands in for the download.
+"""
+
+import os
+import re
+import subprocess
+import sys
+import urllib.parse
+
+import pytest
+
+from process_cluster import NODES, ProcessCluster, pytestmark  # noqa: F401
+from supervised import BINARY, TOP, wait_for
+from test_manual import FENCE
+
+sys.path.append(os.path.join(TOP, "image", "demo"))
+import application  # noqa: E402
+
+PAGE = os.path.join(TOP, "docs/start/wordpress.md")
+SITE = "blog.example"
+WEB_NODE = "203.0.113.31"
+
+
+class Installed(ProcessCluster):
+    """As `cluster create` leaves it, with the operator's machine in `home`."""
+
+    def __init__(self, home):
+        self.home = home
+        (home / "bin").mkdir()
+        (home / "bin/supervisor").symlink_to(BINARY)
+        key = self.type("ssh-keygen -qt ed25519 -N '' -f key; cat key.pub")
+        super().__init__(f"database = db\noperator-key = admin {key}", "[site example.org]\naddress = nfs\nuser = 1001\n")
+
+    def cluster_file(self):
+        return super().cluster_file().replace("cluster = testing", "cluster = hosting")
+
+    def services(self, node):
+        more = {"data": "share-files", "php": "command@%{shares} cron@%{shares.cron} turn-away", "web": ""}[node.role]
+        return super().services(node) | {"operated": f"kind = group\nwants = operator {more}\n"}
+
+    def connect(self):
+        (self.home / "host-keys").write_text("".join(self.do(name, "host-key").stdout for name in NODES))
+        (self.home / "created.conf").write_text(self.cluster_file())
+        self.type("supervisor cluster connect created.conf host-keys")
+        (self.home / ".config/supervisor/clusters/hosting/ssh_config").write_text(f"IdentityFile {self.home}/key\n")
+
+    def add_addresses(self):
+        """That of the database, and the page's example for a web node."""
+        database = next(lease for lease in self.ask("data1", "lease") if lease["name"] == "db")
+        for name, address in ((database["holder"], database["address"]), ("web1", WEB_NODE)):
+            self.network.in_namespace(self.network.name(self.nodes[name].index), f"address add {address.partition('/')[0]}/32 dev lo")
+        self.network.in_namespace(self.network.hub, f"route add {WEB_NODE} via {self.address('web1')}")
+
+    def type(self, commands):
+        done = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=self.home, input="", capture_output=True, text=True, timeout=600,
+                              env={"HOME": str(self.home), "PATH": f"{self.home}/bin:{os.environ['PATH']}"})
+        assert done.returncode == 0, commands + done.stdout + done.stderr
+        return done.stdout
+
+    def curl(self, path, options=""):
+        return self.type(f"curl -sik --resolve {SITE}:443:{WEB_NODE} {options} https://{SITE}{path}")
+
+
+@pytest.fixture
+def hosting(tmp_path):
+    folder = application.share_of(application.place("wordpress"), os.path.dirname(BINARY), print).folder
+    subprocess.run(["tar", "-chf", tmp_path / "wordpress.tar.gz", "-Igzip -1", "--exclude=wp-config.php", "-C", folder, "wordpress"], check=True)
+    with Installed(tmp_path) as cluster:
+        cluster.start()
+        cluster.wait_ready()
+        cluster.connect()
+        cluster.add_addresses()
+        yield cluster
+
+
+def test_the_commands_of_the_tutorial_give_a_blog(hosting):
+    with open(PAGE, encoding="utf-8") as page:
+        add, copy, install, request, change = (lines for _, _, lines in FENCE.findall(page.read()))
+    hosting.type(add)
+    wait_for("the site's database", (hosting.data / SITE / ".database/name").exists)
+    hosting.wait_ready()
+    hosting.type(copy)
+    password = hosting.type(install).strip()
+    assert "<title>My blog</title>" in hosting.type(request)
+    login = urllib.parse.urlencode({"log": "anna", "pwd": password})
+    assert "wordpress_logged_in" in hosting.curl("/wp-login.php", f"--data '{login}'")
+
+    assert "My blog" in hosting.curl("/no/such/page/"), "the front controller"
+    hosting.put(SITE, {"wp-content/uploads/shell.php": "<?php echo 'runs';"})
+    assert re.match(r"HTTP/\S+ 403", hosting.curl("/wp-content/uploads/shell.php"))
+
+    assert hosting.get(SITE, "/readme.html")[0] == 200
+    hosting.type(change)
+    wait_for("the redirect", lambda: hosting.get(SITE, "/readme.html")[0] in (301, 308))
+    assert hosting.response.headers["Location"] == f"https://{SITE}/readme.html"
