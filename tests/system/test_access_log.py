@@ -99,6 +99,12 @@ def test_full_portions_do_not_wait_and_all_arrives_whole(start):
     assert got == log.shown() == lines
 
 
+def test_a_line_that_is_longer_than_a_portion_is_cut(start):
+    """It once stopped the log for ever."""
+    log = start(b"x" * (2 * PORTION_BYTES) + b"\nnext\n", 1)
+    assert take(log.php) + take(log.php) == b"x" * 4095 + b"\nnext\n"
+
+
 @pytest.mark.parametrize("every", ["", "0", "5s", "-1"])
 def test_an_interval_that_is_none_is_refused(start, every):
     assert start(b"", every).worker.wait(DEADLINE_S) == 2

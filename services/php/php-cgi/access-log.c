@@ -22,6 +22,7 @@
 #include <sys/inotify.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "services/php/php-cgi/feature.h"
@@ -35,18 +36,36 @@
 #include "services/php/php-cgi/access-log.h"
 #include "src/worker/metrics.h"
 
-#define EVERY	    "--every="
-#define EVERY_S	    30
-#define LOOK_MS	    5000
-#define RETRY_MS    10000
-#define PATIENCE_S  10
-#define AT_ONCE	    (256 * 1024)
-#define BACKLOG_MAX (4 * 1024 * 1024) /* while nobody takes it */
+#define EVERY	      "--every="
+#define EVERY_S	      30
+#define LOOK_MS	      5000
+#define RETRY_MS      10000
+#define PATIENCE_S    10
+#define AT_ONCE	      (256 * 1024)
+#define BACKLOG_MAX   (4 * 1024 * 1024) /* while nobody takes it */
+#define BACKLOG_MIN   (64L * 1024)	/* while the file system, which is memory, is nearly full */
+#define CUT_BYTES     4096		/* what is kept of a line that is longer than a portion */
+#define LOST_ALARM_MS 600000
 
 static void forget(const struct access_log *log, off_t end)
 {
 	if (fallocate(log->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, end) < 0)
 		log_warn("make room");
+}
+
+/* Where the line that goes on at `from` has ended; 0: not by `until`. */
+static off_t end_of_line(const struct access_log *log, off_t from, off_t until)
+{
+	char text[4096];
+
+	for (ssize_t n = 0;
+	     (n = pread(log->fd, text, (size_t)MIN(until - from, (off_t)sizeof(text)), from)) > 0;
+	     from += n) {
+		const char *end = memchr(text, '\n', (size_t)n);
+		if (end)
+			return from + (end - text) + 1;
+	}
+	return 0;
 }
 
 /* The lines that begin at `from` and end by `until`, as many as go at once. They are good until the
@@ -63,11 +82,26 @@ static struct portion read_portion(const struct access_log *log, off_t from, off
 		begin++;
 	while (end > begin && text[end - 1] != '\n')
 		end--;
+	const off_t long_end = end == begin && n == AT_ONCE ? end_of_line(log, from + n, until) : 0;
+	if (long_end) {
+		begin = MIN(begin, AT_ONCE - CUT_BYTES);
+		end = begin + CUT_BYTES;
+		text[end - 1] = '\n';
+	}
 	return (struct portion){
 		.lines = text + begin,
 		.bytes = traffic_take(traffic, text + begin, end - begin, time(NULL)),
-		.end = from + (off_t)end,
+		.end = long_end ? long_end : from + (off_t)end,
 		.full = n == AT_ONCE};
+}
+
+static off_t backlog_max(const struct access_log *log)
+{
+	struct statvfs fs;
+
+	return fstatvfs(log->fd, &fs) == 0 && fs.f_bavail * fs.f_frsize < 4 * (uint64_t)BACKLOG_MAX
+		       ? BACKLOG_MIN
+		       : BACKLOG_MAX;
 }
 
 struct portion access_log_look(struct access_log *log)
@@ -77,9 +111,12 @@ struct portion access_log_look(struct access_log *log)
 
 	if (data < 0 || fstat(log->fd, &st) < 0)
 		return (struct portion){0};
-	if (st.st_size - data > BACKLOG_MAX) {
-		log_warnx("lines lost: nobody has taken them");
-		data = st.st_size - BACKLOG_MAX / 2;
+	const off_t most = backlog_max(log);
+	if (st.st_size - data > most) {
+		log_warnx("%s: lines lost: nobody has taken them", log->site);
+		log->lost_ms = loop_now_ms();
+		data = end_of_line(log, st.st_size - most / 2, st.st_size);
+		data = data ? data : st.st_size;
 		forget(log, data);
 	}
 	for (;;) {
@@ -135,8 +172,8 @@ static bool wait_for(int signals, int changes, int ms)
 
 const char *access_log_alarm(const struct access_log *log)
 {
-	static char errors[256];
-	const char *alarm = full_alarm(log->path, log->site);
+	static char errors[256], lost[256];
+	const char *alarm = full_alarm(log->path, log->site, log->traffic.last_refusal);
 
 	if (!alarm && traffic_only_errors(&log->traffic, time(NULL))) {
 		snprintf(errors, sizeof(errors),
@@ -144,6 +181,13 @@ const char *access_log_alarm(const struct access_log *log)
 			 "node",
 			 log->site, log->site);
 		alarm = errors;
+	}
+	if (!alarm && log->lost_ms && loop_now_ms() < log->lost_ms + LOST_ALARM_MS) {
+		snprintf(lost, sizeof(lost),
+			 "access-log: lines of %s were lost, because its PHP did not store them in "
+			 "time; check its quota and its load",
+			 log->site);
+		alarm = lost;
 	}
 	return alarm;
 }

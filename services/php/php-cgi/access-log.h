@@ -17,7 +17,8 @@ struct access_log {
 	size_t addresses;
 	size_t first; /* to be asked, modulo their number */
 	uint32_t every_ms;
-	off_t shown; /* our own log has the lines up to here */
+	off_t shown;	  /* our own log has the lines up to here */
+	uint64_t lost_ms; /* when lines were last dropped; 0: never */
 	struct traffic traffic;
 	const char *alarm;
 };

@@ -41,6 +41,8 @@ static void count(struct traffic *traffic, char *at, const char *end, time_t now
 	traffic->requests[kind - 1]++;
 	traffic->recent->requests++;
 	traffic->recent->errors += kind == 5;
+	if (strncmp(at, " REJECTED ", 10) == 0) /* by nginx's limit_conn */
+		traffic->last_refusal = now;
 	if (end - at < 4 || strcmp(end - 4, ".php") != 0)
 		return;
 	/* A scanner's 404 says nothing about the application. */

@@ -25,6 +25,7 @@ struct traffic {
 	/* Since the last page that was no error. */
 	uint64_t errors;
 	time_t first_error, last_error;
+	time_t last_refusal; /* for too many requests */
 };
 
 /* Removes those ends from whole lines, and returns the new size. `traffic` may be NULL. */
