@@ -305,6 +305,7 @@ bool variable_read(const struct expander *expander, struct value *value)
 			      .self = context->self,
 			      .secrets = context->secrets,
 			      .suited = scope->suited,
+			      .scaled = scope->scaled,
 			      .words = &value->words};
 	const struct feature *feature;
 	const struct variable *variable = find_variable(e.name, &feature);

@@ -20,6 +20,7 @@ struct expansion {
 	const struct cluster_share *site; /* OF_SITE: the instance */
 	const struct key_values *secrets; /* of node.conf; NULL where files are only checked */
 	bool *suited;			  /* as in struct expand_scope */
+	size_t scaled;			  /* likewise */
 	struct words *words;		  /* the result */
 };
 

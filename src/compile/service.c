@@ -242,6 +242,7 @@ void service_read(struct loader *loader, struct source_file *file, const char *n
 		def->instance = instance;
 	reader.scope.instance = instance;
 	reader.scope.suited = &reader.suited;
+	reader.scope.scaled = service_size_wanted(loader, name, 0);
 	def->file = file->shown;
 	if (!source_file_load(loader, file) || !lines_init(&lines, loader->scratch, loader->report,
 							   file->shown, file->text, file->size)) {

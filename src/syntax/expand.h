@@ -43,6 +43,7 @@ struct expand_scope {
 	bool (*read)(const struct expander *e, struct value *value);
 	const void *context; /* for `read` */
 	bool *suited; /* set where a value suits this machine, and no file says it; NULL: not asked */
+	size_t scaled; /* the size that `scale` has given the service; 0: none */
 };
 
 /*

@@ -35,7 +35,7 @@ class Front(test_web_server.Site):
 
     def __init__(self, cluster=test_web_server.CLUSTER, idle_stop="1h"):
         self.top, self.users = f"php-version = {PHP_VERSION}\nidle-stop = {idle_stop}\nports = by-user\n", {}
-        self.numbers = itertools.count(1002)
+        self.numbers, self.changed = itertools.count(1002), {}
         self.supervised = Supervised(dict.fromkeys(ELSEWHERE, NOTHING), SERVICES, namespace=True, extra=["--node=php1"])
         self.change("wake/wake", "/run/supervisor", "@RUN@")
         self.change("php-cgi/php-cgi@", "/run/supervisor", "@RUN@")
@@ -47,9 +47,13 @@ class Front(test_web_server.Site):
             os.mkdir(self.supervised.path(f"stage/srv/{name}"))
         self.supervised.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, self.supervised.path("stage")]
 
-    def change(self, service, old, new):
-        text = source_of(f"{service}.service").read_text(encoding="utf-8")
-        self.supervised.write(f"services/{service}.service", text.replace(old, new))
+    def change(self, name, old, new):
+        """In a service's file, or in a template."""
+        name += "" if name.endswith(".in") else ".service"
+        text = self.changed.get(name) or source_of(name).read_text(encoding="utf-8")
+        assert old in text
+        self.changed[name] = text.replace(old, new)
+        self.supervised.write(f"services/{name}", self.changed[name])
 
     def write_cluster(self, cluster):
         def with_user(header):

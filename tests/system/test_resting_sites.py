@@ -80,6 +80,32 @@ def test_workers_follow_the_load_and_a_busy_site_stays():
         wait_for("fewer workers", lambda: len(children_of_all()[main]) == 4)
 
 
+def test_a_site_does_not_rest_while_a_page_works_after_its_response():
+    """wp-cron.php does that. Its work was once ended with the site's services."""
+    node = Front(sites(a="", b=""), idle_stop="1s")
+    node.change("php-cgi/access-logs", "--every=1 ", "--every=9999 ")  # its lines would wake the sites
+    with node:
+        node.file("a.example", "job.php", HOLD.replace("<?php", "<?php ignore_user_abort(true); fastcgi_finish_request();") + "touch('done.txt');")
+        assert node.ask("/job.php", "a.example").status == 200
+        for _ in range(2):
+            node.tell("/")
+            wait_for("the neighbour's rest", lambda: services_of(node, "b.example") == [])
+        assert node.supervised.state("php-cgi@a.example") == "ready"
+        (node.path("a.example") / "go").touch()
+        wait_for("its rest", lambda: services_of(node) == [])
+        assert node.path("a.example", "done.txt").exists()
+
+
+def test_a_site_works_at_any_scale():
+    """php-fpm once refused to start with fewer workers than it may keep idle."""
+    with Front(sites(a="", b="")) as node:
+        node.tell("/")
+        for workers in "319":
+            assert node.supervised.ctl("scale", "php-cgi@b.example", workers).returncode == 0
+            assert node.tell("/")["server"]["PHP_FCGI_CHILDREN"] == workers
+        assert node.tell("/", host="a.example")
+
+
 def test_a_page_cannot_reach_a_neighbour_and_may_finish_early():
     with Front(sites(a="", b="", c="suspended = yes")) as node:
         node.tell("/")

@@ -108,10 +108,10 @@ static bool read_stop_signal(struct expansion *e)
 	return variable_add(e, site_can_rest(e->site) ? "QUIT" : "TERM");
 }
 
-/* The least and the most idle workers. */
+/* The least and the most idle workers. php-fpm does not start if they exceed its limit. */
 static bool read_spare_workers(struct expansion *e)
 {
-	const uint32_t given = php_site(e->site)->workers;
+	const size_t given = e->scaled ? e->scaled : php_site(e->site)->workers;
 
 	return variable_add_number(
 		e, MIN(given ? given : WORKERS_MIN, strstr(e->name, "spare") ? 2U : 4U));

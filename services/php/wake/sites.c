@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/wait.h>
 
 #include "services/php/php-cgi/crontab.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/php/wake/probe.h"
 #include "services/php/wake/relay.h"
 #include "services/php/wake/waker.h"
 #include "src/base/buffer.h"
@@ -139,11 +141,13 @@ static void note_tasks(struct waker *w)
 	arena_free(&arena);
 }
 
-static bool runs_task(const struct waker *w, const struct cluster_share *site)
+/* Whether that service of the site has more than one process. */
+static bool has_children(const struct waker *w, const struct cluster_share *site,
+			 const char *service)
 {
 	char path[CGROUP_NAME_BYTES + 16], pids[32];
 
-	snprintf(path, sizeof(path), CGROUP_SLICE "%s/cron@%s/cgroup.procs", site->name,
+	snprintf(path, sizeof(path), CGROUP_SLICE "%s/%s@%s/cgroup.procs", site->name, service,
 		 site->name);
 	small_file_read(w->cgroups, path, pids, sizeof(pids));
 	return strchr(pids, '\n') != strrchr(pids, '\n');
@@ -154,12 +158,35 @@ static void note_connection(const struct tcp_connection *connection, void *conte
 	struct waker *w = context;
 	const uint16_t port = ntohs(connection->message.id.idiag_sport);
 
-	if (port < STEER_PORTS && w->site_at[port])
+	if (port < STEER_PORTS && w->site_at[port] &&
+	    connection->message.id.idiag_dport != htons(STEER_UNSEEN))
 		sites_sleeper(w, w->site_at[port])->busy = true;
 }
 
+static void put_off_rest(struct waker *w, struct sleeper *sleeper)
+{
+	sleeper->used_ms = MAX(sleeper->used_ms, w->room.now_ms);
+	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + PLAN_IN_USE_MS);
+}
+
+/* Without a free place, a later round tries again. */
+static void start_probe(struct waker *w, const struct cluster_share *site)
+{
+	const struct sockaddr_in address = sites_address(w, site);
+	struct probe *vacant = NULL;
+
+	for (struct probe *probe = w->probe; probe < w->probe + PROBES_MAX; probe++)
+		if (!probe->pid)
+			vacant = probe;
+	const pid_t pid = vacant ? probe_start(&address) : 0;
+	if (pid < 0)
+		log_warn("fork");
+	if (pid > 0)
+		*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms};
+}
+
 /* New connections are caught first, so none can slip in after the look. */
-static bool try_to_rest(struct waker *w, const struct cluster_share *site)
+static bool is_unused(struct waker *w, const struct cluster_share *site)
 {
 	const uint32_t states = 1U << TCP_LOOK_ESTABLISHED | 1U << TCP_LOOK_SYN_RECEIVED |
 				1U << TCP_LOOK_CLOSE_WAIT;
@@ -171,10 +198,9 @@ static bool try_to_rest(struct waker *w, const struct cluster_share *site)
 	if (tcp_look(&netlink, AF_INET, states, 0, note_connection, w) < 0)
 		log_warn("look for connections");
 	netlink_close(&netlink);
-	if (!sleeper->busy && !w->port[site->port].used && !runs_task(w, site))
+	if (!sleeper->busy && !w->port[site->port].used && !has_children(w, site, "cron"))
 		return true;
-	sleeper->used_ms = w->room.now_ms;
-	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + PLAN_IN_USE_MS);
+	put_off_rest(w, sleeper);
 	return false;
 }
 
@@ -196,18 +222,47 @@ static void end_pages(struct waker *w, const struct cluster_share *site)
 	sites_alarm(w, site, "a site was stopped, because this node has too little memory");
 }
 
-static void follow_verdict(struct waker *w, const struct cluster_share *site)
+static void set_awake(struct waker *w, const struct cluster_share *site, bool awake)
 {
 	struct sleeper *sleeper = sites_sleeper(w, site);
 
-	if (sleeper->verdict == VERDICT_REST && !try_to_rest(w, site))
-		return;
-	if (sleeper->verdict == VERDICT_STOP)
-		end_pages(w, site);
 	w->port[site->port].caught = w->untold = true;
-	sleeper->awake = sleeper->verdict == VERDICT_WAKE;
+	sleeper->awake = awake;
 	sleeper->changed_ms = w->room.now_ms;
 	sleeper->starting_until_ms = w->room.now_ms + PLAN_STARTING_MS;
+}
+
+static void follow_verdict(struct waker *w, const struct cluster_share *site)
+{
+	const enum verdict verdict = sites_sleeper(w, site)->verdict;
+
+	if (verdict == VERDICT_REST && !is_unused(w, site))
+		return;
+	if (verdict == VERDICT_STOP)
+		end_pages(w, site);
+	if (verdict == VERDICT_REST && has_children(w, site, "php-cgi"))
+		start_probe(w, site);
+	else
+		set_awake(w, site, verdict == VERDICT_WAKE);
+}
+
+/* A site is busy while its probe runs, so that the plan turns to other sites. */
+static void follow_probe(struct waker *w, struct probe *probe)
+{
+	const struct cluster_share *site = w->site_at[probe->port];
+	int status = 0;
+
+	if (waitpid(probe->pid, &status, WNOHANG) != 0)
+		probe->pid = 0;
+	if (!site || !sites_sleeper(w, site)->awake)
+		return;
+	struct sleeper *sleeper = sites_sleeper(w, site);
+	if (probe->pid)
+		sleeper->busy = true;
+	else if (status != 0)
+		put_off_rest(w, sleeper);
+	else if (sleeper->used_ms == probe->used_ms && !sleeper->task_due && is_unused(w, site))
+		set_awake(w, site, false);
 }
 
 static void hear_end(void *owner, const struct control_record *record)
@@ -285,6 +340,9 @@ int sites_step(struct waker *w)
 		if (w->sleeper[i].awake &&
 		    __atomic_exchange_n(&w->port[cluster->share[i].port].used, 0, __ATOMIC_SEQ_CST))
 			sites_note_use(w, &cluster->share[i]);
+	for (size_t i = 0; i < PROBES_MAX; i++)
+		if (w->probe[i].pid)
+			follow_probe(w, &w->probe[i]);
 	plan_decide(&w->room, w->sleeper, cluster->share_count);
 	for (size_t i = 0; i < cluster->share_count; i++)
 		if (w->sleeper[i].verdict)

@@ -8,11 +8,20 @@
 #include "services/php/wake/steer.h"
 #include "src/worker/worker.h"
 
+#define PROBES_MAX 16
+
+struct probe {
+	pid_t pid; /* 0: the place is free */
+	uint16_t port;
+	uint64_t used_ms; /* the site's, at the start; a later use voids the result */
+};
+
 struct waker {
 	struct worker_context context;
 	struct steer_port *port;
 	const struct cluster_share *site_at[STEER_PORTS]; /* that can rest, and is not suspended */
 	struct sleeper sleeper[CLUSTER_SHARES_MAX];
+	struct probe probe[PROBES_MAX];
 	struct room room;
 	int cgroups;
 	time_t tasks_until; /* the last minute whose tasks were noted */
