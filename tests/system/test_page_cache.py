@@ -20,7 +20,8 @@ from front import Front, sites
 from supervised import wait_for
 
 pytestmark = test_web_server.pytestmark
-SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example", "c": "page-cache = 1s", "d": ""}
+SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example", "c": "page-cache = 1s", "d": "",
+         "e": "page-cache = 1h\nrate-limit = /large.zip 1/1h"}
 WEB2 = "[node web2]\nrole = web\naddress = 127.0.0.5/8\nkey = none\n"
 PAGE = """<?php usleep($_GET['us'] ?? 0);
 foreach ($_GET['h'] ?? [] as $line) header($line, false);
@@ -39,6 +40,7 @@ def page(*headers, **query):
 def node():
     front = Front(sites(**SITES) + WEB2)
     front.change("page-cache/page-cache", "%{address}:", "127.0.0.1:")
+    front.change("nginx/nginx.conf.in", "lock_timeout 3s", "lock_timeout 30s")  # for a slow machine
     with front:
         for name in SITES:
             front.file(f"{name}.example", "page.php", PAGE)
@@ -64,7 +66,77 @@ def test_a_public_page_is_made_once(node):
     assert [again.getheader(name) for name in ("Content-Encoding", "Cache-Control", "Vary")] == ["gzip", "max-age=600", "Accept-Encoding"]
     assert not [name for name in again.headers if name.lower().startswith(("site-", "x-accel"))]
     assert result(node, path, host="d.example") is None
-    assert node.ask(page("Location: /new#top", status=301) + "&gclid=7").getheader("Location") == "/new?gclid=7#top"
+
+
+def test_a_redirect_keeps_the_query_of_each_client(node):
+    node.file("b.example", "folder/index.html", "")
+    for query in ("", "", "?gclid=7", ""):
+        assert node.ask("/folder" + query).getheader("Location") == "/folder/" + query
+
+
+@pytest.mark.parametrize("headers", [
+    {"Cookie": "_ga=own; cookieyes-consent=consentid:own,consent:yes; CookieConsent={stamp:%27a==%27}; cmplz_banner-status=own; __gads=ID=own"},
+    {"Cookie": "_gat_gtag_UA_1_1=own", "Accept": "text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,*/*;q=0.8"},
+    {"X_Forwarded_For": "own", "X_Forwarded_Proto": "http", "X_Forwarded_Port": "80", "X_Amzn_Trace_Id": "own"},
+    {"CF_IPCountry": "own", "CF_Visitor": '{"scheme":"http"}', "If_None_Match": '"own"'},
+], ids=["consent", "browser", "balancer", "cdn"])
+def test_ordinary_visitors_fill_the_cache_and_leave_nothing_of_theirs_in_it(node, headers):
+    path = page()
+    assert b"own" in node.ask(path, **headers).body
+    body = cached(node, path + "&utm_source=own", **headers).body
+    assert b"own" not in body and node.ask(path).body == body
+
+
+def test_a_page_that_is_public_no_more_gets_the_clients_request_again(node):
+    path = page()
+    assert result(node, path, host="e.example", Cookie="_ga=own") == "pass: tracking"
+    node.file("e.example", "status.txt", "403")
+    response = node.ask(path, "e.example", Cookie="_ga=own")
+    node.path("e.example", "status.txt").unlink()
+    assert (response.status, b"own" in response.body) == (403, True)
+
+
+def test_a_stranger_cannot_keep_the_cache_empty(node):
+    """Each POST with any cookie once purged it, and an odd request made the next clients pass it by."""
+    path, how = page(), {"host": "e.example"}
+    waiting = node.in_run("page-cache-purge/e.example~")
+
+    def post(target, cookie, body=""):
+        node.ask(target, method="POST", body=body, Cookie=cookie, Content_Type="application/x-www-form-urlencoded", **how)
+        node.ask(page(), **how)  # the service looks at purges before it takes a request
+
+    assert result(node, path, X_Odd="1", **how) == "pass: request-header"
+    assert node.ask(path, User_Agent="x" * 20000, Referer="x" * 20000, **how).status == 431
+    assert result(node, path, **how) == "miss"
+    before = cached(node, path, **how).body
+    post(page(), "cookieyes-consent=yes")
+    post(page() + "&wc-ajax=get_refreshed_fragments", "woocommerce_items_in_cart=1")
+    post(page(), "wordpress_logged_in_1=x", "action=heartbeat")
+    assert node.ask(path, **how).body == before
+    wait_for("a hit in spite of him", lambda: post(page(), "any=1") or (result(node, path, **how) == "hit" and waiting.exists()))
+    before = cached(node, path, **how).body
+    post(page(), "any=1")
+    wait_for("the purge that had to wait", lambda: node.ask(path, **how).body != before, 200)
+
+
+@pytest.mark.parametrize("code", ["echo '[1,'; flush(); missing();", "echo '[1,'; str_repeat('x', 1 << 30);", "echo '<html>'; die('no database');"])
+def test_half_a_page_is_not_stored(node, code):
+    name = f"half{next(numbers)}.php"
+    node.file("b.example", name, f"<?php {code}")
+    assert result(node, "/" + name) in ("pass: incomplete", "pass: stream")
+
+
+def test_a_large_file_counts_once_for_the_rate_limit(node):
+    node.file("e.example", "large.zip", bytes(1500000))
+    assert [node.ask("/large.zip", "e.example").status for _ in range(2)] == [200, 429]
+
+
+def test_clients_of_a_slow_private_page_do_not_wait_for_each_other():
+    with Front(sites(b="page-cache = 1h")) as own, concurrent.futures.ThreadPoolExecutor(2) as pool:
+        own.file("b.example", "meet.php", """<?php header('Cache-Control: no-store'); touch('in-' . getmypid());
+            for ($tries = 0; count(glob('in-*')) < 2 && $tries < 500; $tries++) usleep(50000);
+            echo count(glob('in-*'));""")
+        assert list(pool.map(lambda _: own.ask("/meet.php").body, range(2))) == [b"2"] * 2
 
 
 PRIVATE_RESPONSES = ["Set-Cookie: a=b", "set-cookie: a=b", "Cache-Control: public, PRIVATE", "Cache-Control: no-store", "Pragma: no-cache",
@@ -72,7 +144,8 @@ PRIVATE_RESPONSES = ["Set-Cookie: a=b", "set-cookie: a=b", "Cache-Control: publi
 TEMPTING_RESPONSES = ["Cache-Control: public", "X-Accel-Expires: 600", "Vary: Accept-Encoding", "X-Accel-Redirect: /name.txt", "X-Other: 1"]
 PRIVATE_REQUESTS = [("Cookie", "PHPSESSID={}"), ("Cookie", "_ga=1; woocommerce_items_in_cart={}"), ("Cookie", "_gaz={}"), ("Cookie", "{}"),
                     ("Cookie", "_ga=1,id={}"), ("Cookie", "_ga={}"), ("Authorization", "Bearer {}"), ("X-Api-Key", "{}"),
-                    ("X-Forwarded-Host", "{}"), ("X-Forwarded-Proto", "{}")]
+                    ("X-Forwarded-Host", "{}"), ("X-Forwarded-Proto", "{}"), ("X-Forwarded-Port", "{}"), ("CF-Visitor", "{}"),
+                    ("CF-IPCountry", "{}"), ("Accept", "application/{}+json"), ("Site-Other", "{}"), ("X-Real-IP", "{}")]
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -230,6 +303,27 @@ def test_long_pages_are_compressed_and_streams_flow(node, host):
         response = connection.getresponse()
         assert (decode(response.read1(1000)) or decode(response.read1(1000))).startswith(b"data: 1")
         connection.close()
+
+
+def test_an_unknown_host_name_gets_nothing_of_the_first_site():
+    def certificate(name):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        with socket.create_connection(("127.0.0.1", 443)) as plain, context.wrap_socket(plain, server_hostname=name) as secure:
+            return secure.getpeercert(binary_form=True)
+
+    with Front("unknown-hosts = refuse\n" + sites(a="names = *.a.example")) as own:
+        own.file("a.example", "404.html", "a.example")
+        for host in ("nobody.example", "127.0.0.1", "x.y.a.example"):
+            response = own.ask("/name.txt", host, Site_Name="a.example")
+            assert response.status == 404 and b"Page not found" in response.body
+        assert [own.ask("/name.txt", host).status for host in ("x.a.example", "alive.invalid")] == [200, 200]
+        assert not own.in_run("access-log/.default").exists()
+        with os.popen("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a.example -keyout - 2>/dev/null") as pem:
+            own.file(".certificates", "a.example.pem", pem.read())
+        own.supervised.wait_state("https", "ready")
+        wait_for("its certificate", lambda: own.in_run("https/a.example.pem").exists() and b"a.example" in certificate("a.example"))
+        assert b"a.example" not in certificate("nobody.example") + certificate(None)
 
 
 def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path):

@@ -314,4 +314,4 @@ def test_an_early_error_gets_the_page_of_its_own_site(site):
         with socket.create_connection(("127.0.0.1", site.port), 60, ("127.0.0.9", 0)) as connection:
             connection.sendall(asked + request + b"\r\n")
             responses = connection.makefile("rb").read()
-        assert (b" of a.example" in responses, own in responses.replace(b"400 Bad Request</title>", b"Error 400")) == (False, True), request
+        assert (b" of a.example" in responses, own in responses) == (False, True), request

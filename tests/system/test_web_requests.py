@@ -159,8 +159,8 @@ def waiting_clients(site, count, request):
 
 
 @pytest.mark.parametrize("count, asked", [
-    (40, b"GET /hangs.php HTTP/1.1\r\nHost: d.example\r\n\r\n"),
-    (40, b"GET /large.bin HTTP/1.1\r\nHost: d.example\r\n\r\n"),
+    (48, b"GET /hangs.php HTTP/1.1\r\nHost: d.example\r\n\r\n"),
+    (48, b"GET /large.bin HTTP/1.1\r\nHost: d.example\r\n\r\n"),
     (2, b"POST /index.php HTTP/1.1\r\nHost: d.example\r\nContent-Length: 900000\r\n\r\n"),
     (2, b"POST /index.php HTTP/1.1\r\nHost: d.example\r\nTransfer-Encoding: chunked\r\n\r\n"),
 ], ids=["pages that hang", "slow downloads", "slow uploads", "slow chunked uploads"])

@@ -283,7 +283,8 @@ static bool tell_web_server(const struct https *https)
 }
 
 /* For a site that has none here, and for who names no site at all: that of the first site, who gets
- * the requests of all hosts that nobody knows; before there is any, one that is made here. */
+ * the requests of all hosts that nobody knows; before there is any, and with
+ * `unknown-hosts = refuse`, one that is made here. */
 static int make_default(const struct https *https)
 {
 	static char text[PAIR_BYTES_MAX];
@@ -293,14 +294,16 @@ static int make_default(const struct https *https)
 	snprintf(path, sizeof(path), "%s/.default.pem", https->place);
 	snprintf(from, sizeof(from), "%s/%s.pem", https->place,
 		 https->context.cluster->share[0].name);
-	ssize_t n = get(from, text);
-	if (n <= 0 && access(path, F_OK) == 0)
+	const bool neutral = web_settings(https->context.cluster)->refuses_unknown_hosts;
+	ssize_t n = neutral ? -1 : get(from, text);
+	if (n <= 0 && !neutral && access(path, F_OK) == 0)
 		return 0;
 	if (n <= 0) {
 		memcpy(name, https->context.cluster->name, sizeof(name));
 		snprintf(from, sizeof(from), "%s/.made", https->place);
-		n = pair_make(from, &names) == 0 ? get(from, text) : -1;
-		unlink(from);
+		n = get(from, text);
+		if (n <= 0 && pair_make(from, &names) == 0)
+			n = get(from, text);
 	}
 	return n > 0 ? pair_write(path, text, (size_t)n, WEB_GROUP) : -1;
 }
@@ -400,8 +403,10 @@ static void follow(struct https *https, bool changed, int signals)
 
 	do {
 		const struct cluster *before = https->context.cluster;
-		if (order == WORKER_RELOAD && worker_reload(&https->context))
+		if (order == WORKER_RELOAD && worker_reload(&https->context)) {
 			take_sites(https, before);
+			make_default(https);
+		}
 		/* nginx reads a certificate when it needs it. */
 		changed |= copy_all(https) && make_default(https) == 0 &&
 			   !web_settings(https->context.cluster)->front;

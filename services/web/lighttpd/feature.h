@@ -12,8 +12,9 @@ extern const struct feature lighttpd_feature;
 #define FOR_NOW		  "302:" /* before the target of a temporary redirect; errors.lua removes it */
 
 struct web_settings {
-	const char *balance;  /* of sites that do not set it */
-	bool front;	      /* nginx is in front of lighttpd */
+	const char *balance; /* of sites that do not set it */
+	bool front;	     /* nginx is in front of lighttpd */
+	bool refuses_unknown_hosts;
 	struct words proxies; /* addresses, maybe with a prefix length */
 };
 

@@ -264,6 +264,11 @@ const struct key web_top_keys[] = {
 	{"front-proxy", "`no`",
 	 "`yes` puts nginx in front of lighttpd; `idle-stop` and `page-cache` imply it", 0,
 	 KIND_BOOL, .at = AT(front), .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"unknown-hosts", "`first-site`",
+	 "what a request for a host name of no site gets: `first-site`, or `refuse` (status 404; "
+	 "implies `front-proxy`)",
+	 0, KIND_EITHER, .at = AT(refuses_unknown_hosts), .words = "first-site refuse",
+	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"trusted-proxy", "none",
 	 "addresses or networks of proxies whose X-Forwarded-For and X-Forwarded-Proto headers are "
 	 "trusted",

@@ -2,9 +2,12 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/sysinfo.h>
 
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
+#include "services/web/nginx/budget.h"
 #include "services/web/nginx/feature.h"
 #include "services/php/php-cgi/feature.h"
 
@@ -89,10 +92,14 @@ static bool read_hosts(struct expansion *e)
 
 static bool read_default(struct expansion *e)
 {
-	return variable_add(e, e->cluster->share_count ? e->cluster->share[0].name : ".default");
+	const bool has_default =
+		e->cluster->share_count && !web_settings(e->cluster)->refuses_unknown_hosts;
+
+	return variable_add(e, has_default ? e->cluster->share[0].name : ".default");
 }
 
-static bool read_post_sizes(struct expansion *e)
+/* The different values that the sites have. */
+static bool add_distinct(struct expansion *e, uint64_t (*value_of)(const struct cluster_share *))
 {
 	uint64_t size[CLUSTER_SHARES_MAX];
 	size_t count = 0;
@@ -100,13 +107,83 @@ static bool read_post_sizes(struct expansion *e)
 
 	for (size_t i = 0; good && i < sites_behind(e); i++) {
 		size_t same = 0;
-		size[count] = php_post_bytes(&e->cluster->share[i]) / 1024;
+		size[count] = value_of(&e->cluster->share[i]);
 		while (size[same] != size[count])
 			same++;
 		if (same == count)
 			good = variable_add_number(e, size[count++]);
 	}
 	return good;
+}
+
+static uint64_t post_kib(const struct cluster_share *site)
+{
+	return php_post_bytes(site) / 1024;
+}
+
+static bool read_post_sizes(struct expansion *e)
+{
+	return add_distinct(e, post_kib);
+}
+
+static const struct budget *budget(void)
+{
+	static struct budget known;
+	struct sysinfo machine = {0};
+
+	if (!known.workers) {
+		sysinfo(&machine);
+		known = budget_for((uint64_t)machine.totalram * machine.mem_unit,
+				   (uint64_t)get_nprocs());
+	}
+	return &known;
+}
+
+static uint64_t request_limit(const struct cluster_share *site)
+{
+	return MIN(web_site(site)->requests, budget()->site_requests);
+}
+
+static bool read_request_limit(struct expansion *e)
+{
+	return variable_add_number(e, request_limit(e->site));
+}
+
+static bool read_request_limits(struct expansion *e)
+{
+	return add_distinct(e, request_limit);
+}
+
+static bool read_workers(struct expansion *e)
+{
+	return variable_add_number(e, budget()->workers);
+}
+
+static bool read_connections(struct expansion *e)
+{
+	return variable_add_number(e, budget()->connections);
+}
+
+static bool read_requests(struct expansion *e)
+{
+	return variable_add_number(e, budget()->requests);
+}
+
+static bool read_memory(struct expansion *e)
+{
+	return variable_add_number(e, budget()->bytes);
+}
+
+/* nginx cannot compare numbers. This pattern matches from the threshold on, cut to its first digit. */
+static bool read_threshold(struct expansion *e)
+{
+	uint64_t first = strcmp(e->name, "front.busy") == 0 ? budget()->busy : budget()->crowded;
+	unsigned zeros = 0;
+
+	for (; first > 9; first /= 10)
+		zeros++;
+	return variable_add(e,
+			    arena_printf(e->arena, "^(?:[%u-9]|..).{%u}", (unsigned)first, zeros));
 }
 
 static bool read_port_groups(struct expansion *e)
@@ -185,6 +262,14 @@ const struct variable nginx_variables[] = {
 	{"front.port-groups", OF_CLUSTER, FORM_LIST, .read = read_port_groups},
 	{"front.backends", OF_CLUSTER, FORM_LIST, .read = read_backends},
 	{"front.text-types", OF_CLUSTER, FORM_VALUE, .read = read_text_types},
+	{"front.workers", OF_CLUSTER, FORM_VALUE, .read = read_workers},
+	{"front.connections", OF_CLUSTER, FORM_VALUE, .read = read_connections},
+	{"front.requests", OF_CLUSTER, FORM_VALUE, .read = read_requests},
+	{"front.memory", OF_CLUSTER, FORM_VALUE, .read = read_memory},
+	{"front.busy", OF_CLUSTER, FORM_VALUE, .read = read_threshold},
+	{"front.crowded", OF_CLUSTER, FORM_VALUE, .read = read_threshold},
+	{"front.request-limits", OF_CLUSTER, FORM_LIST, .read = read_request_limits},
+	{"share.request-limit", OF_SITE, FORM_VALUE, .read = read_request_limit},
 	{"share.version", OF_SITE, FORM_VALUE, .read = read_version},
 	{0},
 };

@@ -1,6 +1,6 @@
 /*
- * Which responses may be stored. Pure. nginx.conf.in has already kept away other methods than GET,
- * and requests with a cookie or a password.
+ * Which responses may be stored. Pure. nginx.conf.in has already kept away other methods than GET
+ * and HEAD, and requests with a session cookie or a password.
  *
  * A head is a string: the first line and the header lines, each with its CR LF.
  */
@@ -22,9 +22,21 @@ const char *head_line_value(const char *line, const char *name);
 const char *head_value(const char *head, const char *name);
 int head_status(const char *response);
 
-/* False if it has a header that might identify the client, or change the page. */
-bool admit_request(const char *request);
+/* In ascending order of danger. */
+enum header_kind {
+	HEADER_USUAL,
+	HEADER_PERSONAL, /* a public page can do without it, and is never stored with it */
+	HEADER_UNKNOWN,	 /* it might identify the client, or change the page */
+};
+
+enum header_kind admit_header(const char *line, const char *request);
+/* The most dangerous kind among its headers. */
+enum header_kind admit_request(const char *request);
 /* NULL, or the reason against it. Lowers *life_s to what the response allows. */
 const char *admit_response(const char *response, uint32_t *life_s);
+/* Decodes a chunked body in place. False, and nothing is changed: it is cut off or malformed. */
+bool body_unchunk(char *body, size_t *bytes);
+/* Whether PHP's output ends early. `token`: see fetch.h. */
+bool body_is_broken(const char *response, const char *body, size_t bytes, const char *token);
 
 #endif

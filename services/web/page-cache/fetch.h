@@ -7,8 +7,16 @@
  *   status 504                it serves its stale copy
  *   status 599                it asks lighttpd itself. With Cache-Control it forgets its copy, and
  *                             goes on like that for so long: equal requests then do not queue
+ *   status 597                the same once, because of an unknown request header
  *
- * The body is not decoded. nginx stores none that is incomplete.
+ * 1. A page gets the request as the client sent it, unless the page is known to be public.
+ * 2. A page that saw anything personal (a harmless cookie, utm_*, a condition) is not stored. If
+ *    nothing else speaks against its response, it is known to be public from then on.
+ * 3. A public page gets the request without the personal parts, and is stored. If it turns out to be
+ *    public no more, the client's own request is sent after all.
+ * 4. What only one client's request has caused does not keep a page out of the cache for others.
+ *
+ * The header Site-Fetch has a random token. After a fatal error, release.php prints it.
  */
 #ifndef SUPERVISOR_SERVICES_PAGE_CACHE_FETCH_H
 #define SUPERVISOR_SERVICES_PAGE_CACHE_FETCH_H

@@ -2,6 +2,9 @@
  * Worker `@page-cache PAGES REQUESTS ADDRESS:PORT`. Children serve nginx and the other nodes.
  * lighttpd requests a purge by writing the file REQUESTS/SITE. It is done here at once, and sent to
  * each other web node until that has confirmed it.
+ *
+ * REQUESTS/SITE~ is only a guess that the site has changed, and any client can cause one. Such purges
+ * are paced by a leaky bucket. None is lost: the file stays until its turn.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -9,11 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/web/page-cache/feature.h"
 #include "services/web/page-cache/fetch.h"
+#include "services/web/page-cache/held.h"
 #include "services/web/page-cache/purge.h"
 #include "services/web/page-cache/pages.h"
 #include "src/base/buffer.h"
@@ -31,6 +36,8 @@ enum { NGINX = 3, NODES = 4 }; /* the listening sockets */
 #define HTTP_PORT   80
 #define ALARM_TRIES 10
 #define ALARM_MS    600000
+#define GUESS_MS    UINT64_C(30000)
+#define GUESS_BURST 4
 
 /* A sender's exit code. Only a node that serves clients can show them old pages. */
 enum { CONFIRMED, NODE_OFF, NODE_SERVES };
@@ -47,18 +54,37 @@ struct service {
 	struct worker_context context;
 	struct in_addr server;
 	uint16_t port;
-	int requests;
+	int requests, held;
 	char alarm[200];
 	uint64_t purges, last_purge[32768]; /* by the site's port */
+	uint64_t drained_ms[32768];	    /* when the bucket of guesses is empty; likewise */
+	uint64_t retry_ms;		    /* of the guesses that wait; 0: none does */
 	struct peer peer[CLUSTER_NODES_MAX];
 };
+
+static bool admit_guess(struct service *s, const struct cluster_share *site)
+{
+	const uint64_t now_ms = loop_now_ms();
+	const uint64_t drained_ms = MAX(s->drained_ms[site->port], now_ms) + GUESS_MS;
+
+	if (drained_ms > now_ms + GUESS_BURST * GUESS_MS) {
+		s->retry_ms = now_ms + RETRY_MS;
+		return false;
+	}
+	s->drained_ms[site->port] = drained_ms;
+	return true;
+}
 
 static int take_request(void *owner, int requests, const char *name, int depth)
 {
 	struct service *s = owner;
-	const struct cluster_share *site = cluster_find_share(s->context.cluster, name);
+	char site_name[NAME_BYTES];
 
 	(void)depth;
+	snprintf(site_name, sizeof(site_name), "%.*s", (int)strcspn(name, "~"), name);
+	const struct cluster_share *site = cluster_find_share(s->context.cluster, site_name);
+	if (site && strchr(name, '~') && !admit_guess(s, site))
+		return 0;
 	unlinkat(requests, name, 0);
 	if (site) {
 		pages_purge(site);
@@ -177,16 +203,24 @@ static void run(struct service *s, int signals, int changes)
 		struct pollfd wait[] = {{signals, POLLIN, 0},
 					{changes, POLLIN, 0},
 					{NGINX, POLLIN, 0},
-					{NODES, POLLIN, 0}};
+					{NODES, POLLIN, 0},
+					{s->held, POLLIN, 0}};
 		const bool behind = tell_peers(s);
 		set_alarm(s);
-		poll(wait, 4, behind || s->alarm[0] ? RETRY_MS : -1);
+		poll(wait, 5, behind || s->retry_ms || s->alarm[0] ? RETRY_MS : -1);
 		reap(s);
 		order = wait[0].revents ? worker_order(signals) : WORKER_NO_ORDER;
-		if (order == WORKER_RELOAD && worker_reload(&s->context))
+		if (order == WORKER_RELOAD && worker_reload(&s->context)) {
 			pages_purge_unused(s->context.cluster);
-		if (wait[1].revents && read(changes, events, sizeof(events)) > 0)
+			held_watch(s->context.cluster);
+		}
+		held_update(s->context.cluster);
+		if ((wait[1].revents && read(changes, events, sizeof(events)) > 0) ||
+		    (s->retry_ms && loop_now_ms() >= s->retry_ms)) {
+			s->retry_ms = 0;
 			tree_walk(s->requests, 0, s, take_request);
+			held_update(s->context.cluster);
+		}
 		for (size_t i = 2; i < 4; i++)
 			if (wait[i].revents)
 				accept_client(s, wait[i].fd);
@@ -213,6 +247,8 @@ int page_cache_worker(int argc, char **argv)
 	worker_load(&s.context);
 	pages_open(argv[1]);
 	pages_purge_unused(s.context.cluster);
+	s.held = held_open(argv[1]);
+	held_watch(s.context.cluster);
 	tree_walk(s.requests, 0, &s, take_request);
 	worker_hear_ends();
 	worker_ready();

@@ -4,18 +4,23 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/sysinfo.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "services/web/page-cache/feature.h"
+#include "services/web/page-cache/held.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/tree.h"
 
 #define NOTES	     16384
 #define NOTE_MASK    UINT64_C(3)
+#define FETCHES_MIN  32
 #define FETCHES_MAX  128
+#define FETCH_BYTES  (2 << 20) /* a body and its compressor; all get an eighth of the memory */
 #define SITE_DIVISOR 4 /* a site gets this part of the free places, so slow sites leave some */
 #define MEASURE_MS   1000
 #define PAGE_BYTES   4096
@@ -34,9 +39,15 @@ static struct shared {
 	} fetch[FETCHES_MAX];
 } * shared;
 static int pages;
+static size_t fetches;
 
 void pages_open(const char *directory)
 {
+	struct sysinfo machine = {0};
+
+	sysinfo(&machine);
+	fetches = MIN(machine.totalram * machine.mem_unit / 8 / FETCH_BYTES, FETCHES_MAX);
+	fetches = MAX(fetches, FETCHES_MIN);
 	shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
 		      0);
 	pages = tree_open_path(directory);
@@ -90,6 +101,7 @@ uint32_t pages_generation(const struct cluster_share *site)
 	return shared->usage[site->port].generation;
 }
 
+/* sum[0] is of the small files, sum[1] of the large ones. */
 static int add_size(void *sum, int fd, const char *name, int depth)
 {
 	struct stat st;
@@ -97,7 +109,7 @@ static int add_size(void *sum, int fd, const char *name, int depth)
 	(void)depth;
 	if (fstatat(fd, name, &st, 0) == 0 &&
 	    (st.st_mtime > time(NULL) - ORPHAN_S || unlinkat(fd, name, 0) < 0))
-		*(uint64_t *)sum += (uint64_t)st.st_blocks * 512;
+		((uint64_t *)sum)[st.st_size >= HELD_MIN_BYTES] += (uint64_t)st.st_blocks * 512;
 	return 0;
 }
 
@@ -109,10 +121,10 @@ bool pages_reserve(const struct cluster_share *site, uint64_t bytes, uint64_t sh
 	bytes += PAGE_BYTES;
 	if (!usage->measured_ms ||
 	    (usage->bytes + bytes > share_bytes && now_ms >= usage->measured_ms + MEASURE_MS)) {
-		uint64_t sum = 0;
+		uint64_t sum[2] = {0};
 		usage->measured_ms = now_ms;
-		for_each_page(site->name, add_size, &sum);
-		usage->bytes = sum;
+		for_each_page(site->name, add_size, sum);
+		usage->bytes = sum[0] + MAX(sum[1], held_bytes(site));
 	}
 	if (atomic_fetch_add(&usage->bytes, bytes) + bytes <= share_bytes)
 		return true;
@@ -134,7 +146,7 @@ enum note pages_take_note(uint64_t key)
 
 bool pages_begin_fetch(const struct cluster_share *site, uint64_t key)
 {
-	struct fetch *const end = shared->fetch + FETCHES_MAX;
+	struct fetch *const end = shared->fetch + fetches;
 	const pid_t pid = getpid();
 	size_t own = 0, vacant = 0;
 
@@ -161,6 +173,13 @@ bool pages_begin_fetch(const struct cluster_share *site, uint64_t key)
 uint64_t pages_crowded_ms(void)
 {
 	return shared->crowded_ms;
+}
+
+void pages_release_key(pid_t pid)
+{
+	for (struct fetch *fetch = shared->fetch; fetch < shared->fetch + FETCHES_MAX; fetch++)
+		if (fetch->pid == pid)
+			fetch->key = 0;
 }
 
 void pages_end_fetch(pid_t pid)

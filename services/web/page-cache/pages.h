@@ -4,7 +4,7 @@
 
 #include "src/site/site.h"
 
-enum note { NOTE_NONE, NOTE_PASS, NOTE_SLOW };
+enum note { NOTE_NONE, NOTE_PASS, NOTE_PUBLIC, NOTE_SLOW /* and public */ };
 
 /* Before the first fork(2). Exits on failure. */
 void pages_open(const char *directory);
@@ -25,6 +25,8 @@ enum note pages_take_note(uint64_t key);
  * page already. Each needs memory for a whole body.
  */
 bool pages_begin_fetch(const struct cluster_share *site, uint64_t key);
+/* It keeps its place for a slow client, but another process may fetch the page. */
+void pages_release_key(pid_t pid);
 void pages_end_fetch(pid_t pid);
 /* When a fetch last found every place taken. 0: never. */
 uint64_t pages_crowded_ms(void);

@@ -1,0 +1,22 @@
+/*
+ * The memory of a site's large pages. A page that was purged, evicted or renewed is in no directory,
+ * but keeps its memory until its last client has read it. inotify(7) reports that moment.
+ *
+ * The parent process keeps the count. A child sees it as it was at the fork.
+ */
+#ifndef SUPERVISOR_SERVICES_PAGE_CACHE_HELD_H
+#define SUPERVISOR_SERVICES_PAGE_CACHE_HELD_H
+
+#include "src/site/site.h"
+
+#define HELD_MIN_BYTES 65536 /* a smaller page fits into its request's budget (nginx/budget.h) */
+
+/* Returns a descriptor to poll. Keeps the text. Exits on failure. */
+int held_open(const char *directory);
+/* After the cluster file was read. */
+void held_watch(const struct cluster *cluster);
+/* When the descriptor is readable. */
+void held_update(const struct cluster *cluster);
+uint64_t held_bytes(const struct cluster_share *site);
+
+#endif
