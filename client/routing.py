@@ -1,6 +1,7 @@
 """Chooses the node for a command that names none."""
 
 import concurrent.futures
+import json
 import os
 import subprocess
 import sys
@@ -13,16 +14,6 @@ from transport import Rejected, Transport, Unreachable, for_each
 
 TAKEOVER_S = 60
 NOTICE_S = 5
-
-# The service that a data node must have ready, by action or else by verb. None: it only has to respond.
-ON_DATA_NODE = {
-    "apply": "settings-store", "site": "settings-store", "fill": "share-files", "certificate": "certificates", "quota": "quota-watch",
-    "database": "database-tend", "database access": "database-place", "lease move": None, "config": None, "site list": None,
-    "backup": "backup", "restore": "backup", "site clone": "backup", "site purge": "backup", "events": None, "notify": None, "cache": None,
-    "verify": "disk-verify",
-}
-COMMANDS_OTHERS = ("apply", "site add", "site remove", "site rename", "lease move")  # only the nodes in `operators` may
-ON_ANY_NODE = ("members", "lease", "timers", "help", "config", "site list", "diagram")
 
 
 def is_ready(transport: Transport, node: Node, service: str) -> bool:
@@ -61,28 +52,33 @@ def first_ready(transport: Transport, nodes: list[Node], service: str | None) ->
     raise kind("\n".join(sorted(map(str, errors))))
 
 
+def row_of(command: Command) -> dict[str, str]:
+    """In the program's table of verbs (src/cli/verbs.h)."""
+    def ask(word: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([os.environ["SUPERVISOR"], "help", word], capture_output=True, text=True, check=False)
+
+    rows: list[dict[str, str]] = [row for row in json.loads(ask("--json").stdout) if row["verb"] == command.verb]
+    if not rows:
+        raise UsageError(ask(command.verb).stderr.removeprefix("supervisor: ") or f"unknown verb {command.verb}")
+    return next((row for row in rows if row["usage"].split()[:1] == command.arguments[:1]), rows[0])
+
+
 def choose(transport: Transport, command: Command) -> Node:
-    cluster = transport.cluster
-    key = command.action if command.action in ON_DATA_NODE else command.verb
+    cluster, row = transport.cluster, row_of(command)
     data = [node for node in cluster.vms if node.role == "data"]
-    if key in ON_ANY_NODE:
-        try:
-            return first_ready(transport, data, None)  # they are the least exposed
-        except Unreachable as error:
-            if isinstance(error, Rejected):
-                raise
-            return first_ready(transport, cluster.vms, None)
-    if command.verb == "run":
-        return first_ready(transport, [node for node in cluster.vms if node.role == "php"], "turn-away")  # it starts after the sites
-    if command.verb in ("drain", "undrain") and command.arguments:
-        return cluster.node(command.arguments[0])
-    if command.action == "verify repair" and len(command.arguments) > 1:
-        return cluster.node(command.arguments[1])
-    if key not in ON_DATA_NODE:
-        usage = subprocess.run([os.environ["SUPERVISOR"], "help", command.verb], capture_output=True, text=True, check=False)
-        if usage.returncode != 0:
-            raise UsageError(usage.stderr.removeprefix("supervisor: "))
-        raise UsageError(f"{command.verb} needs --node=NODE; the nodes are: {' '.join(node.name for node in cluster.nodes)}")
-    if command.verb in COMMANDS_OTHERS or command.action in COMMANDS_OTHERS:
-        data = [node for node in data if node.operates] or data
-    return first_ready(transport, data, ON_DATA_NODE[key])
+    named = [argument for word, argument in zip(row["usage"].split(), command.arguments) if word.strip("[]") == "NODE"]
+    match row["node"]:
+        case "any":
+            try:
+                return first_ready(transport, data, None)  # they are the least exposed
+            except Unreachable as error:
+                if isinstance(error, Rejected):
+                    raise
+                return first_ready(transport, cluster.vms, None)
+        case "data" | "php":
+            return first_ready(transport, [node for node in cluster.vms if node.role == row["node"]], row["service"])
+        case "operator":
+            return first_ready(transport, [node for node in data if node.operates] or data, row["service"])
+        case "named" if named:
+            return cluster.node(named[0])
+    raise UsageError(f"{command.verb} needs --node=NODE; the nodes are: {' '.join(node.name for node in cluster.nodes)}")

@@ -11,11 +11,21 @@
 /* Exit codes of every verb. */
 enum { EXIT_FINE = 0, EXIT_NO = 1, EXIT_USAGE = 2 };
 
+/* Which operator may use a row over SSH. VERB_LOCAL: none, because it starts another program. */
+enum verb_role { VERB_ADMIN, VERB_READ, VERB_OPERATE, VERB_LOCAL };
+
 struct verb {
 	const char *name; /* NULL behind the last; "": the supervising process's own options */
 	int (*run)(int argc, char **argv);
 	const char *usage; /* what follows the name: words in capitals stand for others */
 	const char *help;
+	enum verb_role role;
+	/*
+	 * Where `supervisor -H` runs it: on "any" node, on a "data" or "php" node, on a data node that
+	 * is an "operator", or on the NODE that is "named" in `usage`. NULL: it needs --node.
+	 */
+	const char *node;
+	const char *service; /* must be ready on that node; may be NULL */
 };
 
 /* One that can be used in several ways has as many rows, one behind the other; this is the first.

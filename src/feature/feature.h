@@ -57,6 +57,14 @@ struct feature {
 			   struct config_report *report);
 	/* For `supervisor check`: reports what works, but perhaps not as intended. */
 	void (*warn)(const struct cluster *cluster, struct config_report *warnings);
+	/* For `apply`, on each node: what this machine is too small for, or NULL. */
+	const char *(*warn_of_machine)(const struct cluster *cluster,
+				       const struct cluster_node *self);
+	/* For `apply`: why nobody could undo the change, or NULL. `old` may be NULL. */
+	const char *(*refuse_change)(const struct cluster *old, const struct cluster *new,
+				     bool force);
+	/* For `apply`, before it asks for confirmation: logs what the operator should know. */
+	void (*warn_of_change)(const struct cluster *old, const struct cluster *new);
 	const struct variable *variables;
 	const struct verb *verbs;
 	const struct worker *workers; /* `start = @NAME` in a service file */

@@ -27,8 +27,9 @@ static void each_role_has_its_verbs(void **state)
 {
 	(void)state;
 	NEED(OPERATOR_READ, "status", "status a b --json", "log x -f -n 5", "log --lines=5 x",
-	     "members --watch", "lease", "database --json", "site list", "config",
-	     "machine --json");
+	     "members --watch", "lease", "database --json", "site list", "config", "machine --json",
+	     "events -n 5 --grep a/b", "backup", "backup list a", "help keys", "audit x",
+	     "members --watch --stats");
 	NEED(OPERATOR_OPERATE, "restart x --force", "lease move web", "lease --json move web",
 	     "drain", "reboot", "reload");
 	NEED(OPERATOR_ADMIN, "apply -", "fill a", "database access a", "database dump a",
@@ -43,14 +44,17 @@ static void lower_roles_cannot_name_a_file_or_hide_an_action(void **state)
 	     "log x --run=data", "log x --run data", "log ../../x", "audit --config=data",
 	     "reload --check x", "check", "import x", "database -- access a",
 	     "database '' access a", "database --json access a", "site --run list add a",
-	     "site list=x", "'status why'");
+	     "site list=x", "reboot --kexec", "audit --profile=web", "log x --since /a",
+	     "backup prove a", "verify show 1", "verify --yes repair data1",
+	     "database --force load a", "'status why'");
 }
 
 static void no_role_starts_another_program(void **state)
 {
 	(void)state;
 	NEED(OPERATOR_NOBODY, "worker agent", "--profile=web", "--json members --exec=x",
-	     "members --watch --exec x", "-H other status", "status --cluster", "demo");
+	     "members --watch --exec x", "-H other status", "status --cluster", "demo",
+	     "vm move a b", "top");
 }
 
 int main(void)

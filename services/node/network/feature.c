@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/node/network/lockout.h"
 #include "services/node/ssh/feature.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
@@ -342,6 +343,7 @@ const struct feature network_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct network_settings), &defaults},
 	.keys[KEYS_MEMBER] = {member_keys, 0, NULL},
 	.resolve = resolve,
+	.refuse_change = network_lockout,
 	.variables = variables,
 	.workers = workers,
 };

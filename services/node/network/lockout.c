@@ -28,6 +28,8 @@ const char *network_lockout(const struct cluster *old, const struct cluster *new
 {
 	static char why[NAME_BYTES + 160];
 
+	if (!old)
+		return NULL;
 	if (network_settings(old)->wireguard != network_settings(new)->wireguard ||
 	    network_settings(old)->port != network_settings(new)->port)
 		return "`network` and `tunnel-port` cannot change while the cluster runs";

@@ -95,7 +95,8 @@ static void warn(const struct cluster *cluster, struct config_report *warnings)
 }
 
 static const struct verb verbs[] = {
-	{"vm", cmd_client, "move NODE HOST [--yes]", "move a running VM to another host"},
+	{"vm", cmd_client, "move NODE HOST [--yes]", "move a running VM to another host",
+	 .role = VERB_LOCAL},
 	{0},
 };
 

@@ -8,7 +8,7 @@
 #include "services/operation/monitor/report.h"
 #include "services/operation/settings/cmd_apply.h"
 #include "src/clusterfile/current.h"
-#include "services/operation/settings/site_edit.h"
+#include "services/operation/site/site_edit.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 

@@ -55,8 +55,9 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"dashboard", cmd_dashboard, "[--follow]", "show the status page"},
-	{"diagram", cmd_diagram, "", "print a picture of the cluster, as SVG"},
+	{"dashboard", cmd_dashboard, "[--follow]", "show the status page", .role = VERB_READ},
+	{"diagram", cmd_diagram, "", "print a picture of the cluster, as SVG", .role = VERB_READ,
+	 .node = "any"},
 	{0},
 };
 

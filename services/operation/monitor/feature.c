@@ -70,8 +70,8 @@ static const struct variable variables[] = {
 
 static const struct verb verbs[] = {
 	{"events", cmd_events, "[--since=TIME] [--grep=PATTERN] [--lines=N]",
-	 "show the history of the cluster"},
-	{"metrics", cmd_metrics, "", "print this node's Prometheus metrics"},
+	 "show the history of the cluster", .role = VERB_READ, .node = "data"},
+	{"metrics", cmd_metrics, "", "print this node's Prometheus metrics", .role = VERB_READ},
 	{0},
 };
 

@@ -82,7 +82,8 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"notify", cmd_notify, "test", "send a test message to each recipient"},
+	{"notify", cmd_notify, "test", "send a test message to each recipient",
+	 .role = VERB_OPERATE, .node = "data"},
 	{0},
 };
 

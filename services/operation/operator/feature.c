@@ -42,6 +42,12 @@ const char *operator_lockout(const struct cluster *cluster)
 	return NULL;
 }
 
+static const char *refuse_change(const struct cluster *old, const struct cluster *new, bool force)
+{
+	(void)old, (void)force;
+	return operator_lockout(new);
+}
+
 static const char *after_word(const char *text)
 {
 	text += strcspn(text, " \t");
@@ -196,16 +202,20 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"host-key", cmd_host_key, "", "print this node's public SSH host key"},
+	{"config", cmd_config, "[FILE]", "print the current cluster file", .role = VERB_READ,
+	 .node = "any"},
+	{"host-key", cmd_host_key, "", "print this node's public SSH host key", .role = VERB_READ},
 	{"cluster", cmd_client, "create FILE --images=DIR [--restore=REPOSITORY] [--yes]",
-	 "install a cluster on rented machines"},
+	 "install a cluster on rented machines", .role = VERB_LOCAL},
 	{"cluster", cmd_client,
 	 "upgrade --images=DIR|--back [--timeout=SECONDS] [--pause=SECONDS] [--yes]",
-	 "boot new images, node by node"},
-	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys"},
-	{"cluster", cmd_client, "list", "list the clusters that -H knows"},
-	{"support", cmd_client, "[FILE]", "archive the logs and state of all nodes"},
-	{"top", cmd_client, "", "show what each site uses now"},
+	 "boot new images, node by node", .role = VERB_LOCAL},
+	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys",
+	 .role = VERB_LOCAL},
+	{"cluster", cmd_client, "list", "list the clusters that -H knows", .role = VERB_LOCAL},
+	{"support", cmd_client, "[FILE]", "archive the logs and state of all nodes",
+	 .role = VERB_LOCAL},
+	{"top", cmd_client, "", "show what each site uses now", .role = VERB_LOCAL},
 	{0},
 };
 
@@ -224,6 +234,7 @@ static const struct worker hooks[] = {
 const struct feature operator_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct operator_settings), &defaults},
 	.resolve = resolve,
+	.refuse_change = refuse_change,
 	.variables = variables,
 	.verbs = verbs,
 	.workers = workers,

@@ -48,6 +48,7 @@ const char *operator_lockout(const struct cluster *cluster);
 /* "ssh-ed25519 BASE64" of the node with that secret key. Returns `text`. */
 const char *operator_host_key(const uint8_t secret_key[KEY_BYTES], char text[HOST_KEY_TEXT_BYTES]);
 
+int cmd_config(int argc, char **argv);
 int cmd_host_key(int argc, char **argv);
 int operator_host_key_worker(int argc, char **argv);
 int operator_login(int argc, char **argv);

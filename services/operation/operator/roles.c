@@ -1,40 +1,17 @@
 #include "services/operation/operator/roles.h"
 
+#include <ctype.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
 
-#define ANY NULL
+#include "src/cli/options.h"
+#include "src/cli/verbs.h"
+
+/* With any verb. Most name files, which an error message could quote. */
+#define ADMIN_OPTIONS "--run --config --accounts --profile --node --kexec"
 
 static const char *const role_name[] = {"read", "operate", "admin", "nobody"};
-
-/*
- * No rule may allow an argument that is a path: error messages quote the file. An option with a
- * value is only safe in a rule with ANY, because the value looks like an argument here.
- */
-static const struct rule {
-	enum operator_role role;
-	const char *verbs;
-	const char *first;   /* the first argument; "": there is none */
-	const char *options; /* besides --json and --help */
-} rules[] = {
-	{OPERATOR_READ, "status why help audit", ANY, ""},
-	{OPERATOR_READ, "log events", ANY, "--follow -f --lines -n --since --grep"},
-	{OPERATOR_READ, "dashboard diagram metrics backup", "", "--follow -f"},
-	{OPERATOR_READ, "members", "", "--stats --watch"},
-	{OPERATOR_READ,
-	 "lease fence timers quota database certificate config host-key version machine", "", ""},
-	{OPERATOR_READ, "site backup", "list", ""},
-	{OPERATOR_READ, "verify", "", ""},
-	{OPERATOR_OPERATE, "backup verify", "now", ""},
-	{OPERATOR_OPERATE, "cache", "purge", ""},
-	{OPERATOR_OPERATE, "notify", "test", ""},
-	{OPERATOR_OPERATE, "start stop restart reload kill drain undrain", ANY,
-	 "--force --no-wait"},
-	{OPERATOR_OPERATE, "scale", ANY, "--default --no-wait"},
-	{OPERATOR_OPERATE, "reboot poweroff halt", "", ""},
-	{OPERATOR_OPERATE, "lease", "move", "--no-wait"},
-};
 
 const char *operator_role_name(enum operator_role role)
 {
@@ -68,40 +45,68 @@ bool operator_key_is_secret(const char *name)
 	return is_listed("notify heartbeat php header cron", name);
 }
 
-static bool matches(const struct rule *rule, char *const word[])
+/* The option that `word` names, if a row of this verb and role has it. */
+static const struct option *allowed_option(const struct verb *row, const char *word)
+{
+	const struct option *option = NULL;
+
+	for (size_t i = 0; (option = option_at(i)); i++)
+		if (is_listed(option->name, word) ||
+		    (option->brief && strcmp(option->brief, word) == 0))
+			break;
+	if (!option || is_listed(ADMIN_OPTIONS, word))
+		return NULL;
+	for (const struct verb *other = verb_find(row->name); verb_is(other, row->name); other++)
+		if (other->role == row->role && option_is_in(option, other->usage))
+			return option;
+	return NULL;
+}
+
+/* `first`: the first argument, or NULL. Only an admin may name a file. */
+static bool takes_first(const char *usage, const char *first)
+{
+	const size_t length = strcspn(usage, " ");
+
+	if (islower((unsigned char)*usage)) {
+		const char *action = first ? first : "list";
+		return strlen(action) == length && strncmp(usage, action, length) == 0;
+	}
+	return !first || (isupper((unsigned char)usage[*usage == '[']) &&
+			  strncmp(usage, "[FILE", 5) != 0 && strncmp(usage, "[DIR", 4) != 0);
+}
+
+static bool matches(const struct verb *row, char *const word[])
 {
 	const char *first = NULL;
 
-	if (!is_listed(rule->verbs, word[0]))
-		return false;
 	for (word++; *word; word++) {
-		if (**word == '-' && !is_listed(rule->options, *word) &&
-		    !is_listed("--json --help -h", *word))
+		const struct option *option = allowed_option(row, *word);
+		if (**word == '-' && !option)
 			return false;
-		if (strchr(*word, '/') && !is_listed("--grep", *word) &&
-		    strcmp(word[-1], "--grep") != 0)
-			return false;
-		if (**word != '-' && !first)
+		if (!option && !first)
 			first = *word;
+		if (option && option->value && !strchr(*word, '=') && word[1] && word[1][0] != '-')
+			word++;
+		if (strchr(*word, '/') && !(option && strcmp(option->name, "--grep") == 0))
+			return false;
 	}
-	if (rule->first == ANY)
-		return true;
-	return first ? *first && strcmp(first, rule->first) == 0 : !*rule->first;
+	return takes_first(row->usage, first);
 }
 
 enum operator_role operator_role_needed(char *const word[])
 {
+	const struct verb *row = verb_find(word[0]);
+
 	/* These would start a supervisor, a worker or another program: src/main.c. */
-	if (word[0][0] == '-' ||
-	    is_listed("worker demo image updates cluster node support top", word[0]))
+	if (word[0][0] == '-' || strcmp(word[0], "worker") == 0 || (row && row->role == VERB_LOCAL))
 		return OPERATOR_NOBODY;
 	if (strcmp(word[0], "run") == 0)
 		return OPERATOR_ADMIN; /* its options are the script's */
 	for (char *const *at = word; *at; at++)
 		if (is_listed("--exec --cluster", *at))
 			return OPERATOR_NOBODY;
-	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-		if (matches(&rules[i], word))
-			return rules[i].role;
+	for (; row && verb_is(row, word[0]); row++)
+		if ((row->role == VERB_READ || row->role == VERB_OPERATE) && matches(row, word))
+			return row->role == VERB_READ ? OPERATOR_READ : OPERATOR_OPERATE;
 	return OPERATOR_ADMIN;
 }

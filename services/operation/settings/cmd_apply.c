@@ -12,20 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/node/network/lockout.h"
-#include "services/operation/operator/feature.h"
 #include "services/operation/settings/bundle.h"
 #include "services/operation/settings/copy.h"
 #include "services/operation/settings/feature.h"
 #include "services/operation/settings/settings.h"
 #include "services/operation/settings/store.h"
-#include "services/sites/share-files/removed.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/tar.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 #include "src/cli/confirm.h"
+#include "src/clusterfile/parse.h"
 #include "src/config/config.h"
 #include "src/syntax/difference.h"
 
@@ -263,8 +261,8 @@ static bool read_new(const struct client_options *options, struct channel *chann
 
 /* ---- */
 
-/* Why the change could not be undone afterwards. NULL: it could. */
-static const char *lockout(struct difference_text old, struct difference_text new, bool force)
+/* Why a feature refuses the change. NULL: none does, and they have logged their warnings. */
+static const char *ask_features(struct difference_text old, struct difference_text new, bool force)
 {
 	static struct config_report ignored; /* the nodes report errors */
 	struct arena arena = {0};
@@ -272,10 +270,14 @@ static const char *lockout(struct difference_text old, struct difference_text ne
 		old.text ? cluster_parse(&arena, "", old.text, old.size, &ignored) : NULL;
 	const struct cluster *b =
 		new.text ? cluster_parse(&arena, "", new.text, new.size, &ignored) : NULL;
-	const char *why = b ? operator_lockout(b) : NULL;
+	const char *why = NULL;
 
-	if (a && b && !why)
-		why = network_lockout(a, b, force);
+	for (size_t i = 0; b && !why && features[i]; i++)
+		if (features[i]->refuse_change)
+			why = features[i]->refuse_change(a, b, force);
+	for (size_t i = 0; a && b && !why && features[i]; i++)
+		if (features[i]->warn_of_change)
+			features[i]->warn_of_change(a, b);
 	arena_free(&arena);
 	return why;
 }
@@ -321,13 +323,12 @@ static int propose(const struct client_options *options, struct channel *channel
 		return EXIT_FINE;
 	}
 	fflush(stdout);
-	const char *why = lockout(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"),
-				  options->force);
+	const char *why = ask_features(find(&present->bundle, "cluster.conf"),
+				       find(new, "cluster.conf"), options->force);
 	if (why) {
 		log_warnx("not applied: %s", why);
 		return EXIT_NO;
 	}
-	removed_sites_warn(find(&present->bundle, "cluster.conf"), find(new, "cluster.conf"));
 	channel_send(channel, &message); /* if the service has hung up, follow() says why */
 	return follow(options, channel);
 }

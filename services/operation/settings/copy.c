@@ -3,7 +3,6 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "services/operation/operator/roles.h"
 #include "src/syntax/lines.h"
 
 #define MARK		"#: version "
@@ -75,7 +74,7 @@ void copy_print(FILE *to, struct difference_text file)
 	copy_print_unmarked(to, file);
 }
 
-void copy_print_redacted(FILE *to, struct difference_text file)
+void copy_print_redacted(FILE *to, struct difference_text file, bool (*is_secret)(const char *key))
 {
 	struct arena arena = {0};
 	struct lines lines;
@@ -86,7 +85,7 @@ void copy_print_redacted(FILE *to, struct difference_text file)
 	while (is_text && lines_next(&lines, &line))
 		if (line.kind == LINE_SECTION)
 			fprintf(to, "\n[%s %s]\n", line.key, line.value);
-		else if (operator_key_is_secret(line.key))
+		else if (is_secret(line.key))
 			fprintf(to, "# %s = (needs the role admin)\n", line.key);
 		else
 			fprintf(to, "%s = %s\n", line.key, line.value);

@@ -6,6 +6,7 @@
 #ifndef SUPERVISOR_SERVICES_SETTINGS_COPY_H
 #define SUPERVISOR_SERVICES_SETTINGS_COPY_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 #include "src/syntax/difference.h"
@@ -14,7 +15,7 @@ enum copy_state { COPY_UNMARKED, COPY_CURRENT, COPY_OUTDATED, COPY_REDACTED };
 
 void copy_print(FILE *to, struct difference_text file);
 /* Without comments, and without the keys that only an admin may see. */
-void copy_print_redacted(FILE *to, struct difference_text file);
+void copy_print_redacted(FILE *to, struct difference_text file, bool (*is_secret)(const char *key));
 void copy_print_unmarked(FILE *to, struct difference_text copy);
 enum copy_state copy_state(struct difference_text copy, struct difference_text present);
 

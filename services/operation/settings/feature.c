@@ -4,14 +4,10 @@
 
 static const struct verb verbs[] = {
 	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
-	 "change the configuration of all nodes"},
-	{"apply", cmd_apply, "--back [--yes]", "undo the last apply"},
-	{"config", cmd_config, "[FILE]", "print the current cluster file"},
-	{"site", cmd_site, "list", "list the sites"},
-	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
-	 "add a site with a free user and address"},
-	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files"},
-	{"site", cmd_site, "rename SITE NAME [--yes]", "change the main host name of a site"},
+	 "change the configuration of all nodes", .role = VERB_ADMIN, .node = "operator",
+	 .service = "settings-store"},
+	{"apply", cmd_apply, "--back [--yes]", "undo the last apply", .role = VERB_ADMIN,
+	 .node = "operator", .service = "settings-store"},
 	{0},
 };
 

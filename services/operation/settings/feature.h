@@ -8,7 +8,5 @@ extern const struct feature settings_feature;
 
 int settings_worker(int argc, char **argv);
 int cmd_apply(int argc, char **argv);
-int cmd_config(int argc, char **argv);
-int cmd_site(int argc, char **argv);
 
 #endif

@@ -11,13 +11,11 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include <sys/sysinfo.h>
 
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/base/unpack.h"
 #include "src/cli/client.h"
-#include "services/php/php-cgi/workers.h"
 #include "src/clusterfile/parse.h"
 #include "src/syntax/file.h"
 
@@ -173,10 +171,8 @@ static bool load(const struct candidate *candidate, bool only_check)
 static void warn_of_size(const struct candidate *candidate)
 {
 	static struct config_report ignored;
-	struct sysinfo machine = {0};
 	struct arena arena = {0};
 	struct file_text file;
-	size_t resting = 0;
 	const char *path = arena_printf(&arena, "%s/cluster.conf", candidate->path),
 		   *name = getenv("SUPERVISOR_NODE");
 	const struct cluster *cluster =
@@ -185,18 +181,12 @@ static void warn_of_size(const struct candidate *candidate)
 			: NULL;
 	const struct cluster_node *self = cluster ? cluster_find_node(cluster, name) : NULL;
 
-	if (self && strcmp(self->role, "php") == 0 && sysinfo(&machine) == 0) {
-		for (size_t i = 0; i < cluster->share_count; i++)
-			resting += site_can_rest(&cluster->share[i]);
-		const uint64_t needed =
-			workers_node_memory(cluster->share_count - resting, resting);
-		if (needed > machine.totalram * machine.mem_unit)
-			say(candidate->text,
-			    PLACE_WARNING "%zu sites need at least %lu MiB of memory, and this "
-					  "node has %lu MiB%s",
-			    cluster->share_count, needed >> 20,
-			    machine.totalram * machine.mem_unit >> 20,
-			    resting ? "" : "; `idle-stop` lets unused sites rest");
+	for (size_t i = 0; self && features[i]; i++) {
+		const struct feature *feature = features[i];
+		const char *text =
+			feature->warn_of_machine ? feature->warn_of_machine(cluster, self) : NULL;
+		if (text)
+			say(candidate->text, PLACE_WARNING "%s", text);
 	}
 	arena_free(&arena);
 }

@@ -159,12 +159,18 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"database", cmd_database, "", "list the sites' databases"},
-	{"database", cmd_database, "access SITE", "show a database's address and password"},
-	{"database", cmd_database, "dump SITE", "write a dump to standard output"},
-	{"database", cmd_database, "load SITE [FILE] [--force]", "load a dump into a database"},
-	{"database", cmd_database, "load SITE --back [--as-of=TIME] [--force]", "undo a load"},
-	{"database", cmd_database, "upgrade [--yes]", "upgrade to the image's newest MariaDB"},
+	{"database", cmd_database, "", "list the sites' databases", .role = VERB_READ,
+	 .node = "data", .service = "database-tend"},
+	{"database", cmd_database, "access SITE", "show a database's address and password",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-place"},
+	{"database", cmd_database, "dump SITE", "write a dump to standard output",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
+	{"database", cmd_database, "load SITE [FILE] [--force]", "load a dump into a database",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
+	{"database", cmd_database, "load SITE --back [--as-of=TIME] [--force]", "undo a load",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
+	{"database", cmd_database, "upgrade [--yes]", "upgrade to the image's newest MariaDB",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
 	{0},
 };
 

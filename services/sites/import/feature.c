@@ -3,7 +3,8 @@
 #include "src/cli/verbs.h"
 
 static const struct verb verbs[] = {
-	{"import", cmd_import, "FILE|DIR", "translate a systemd unit or .htaccess file"},
+	{"import", cmd_import, "FILE|DIR", "translate a systemd unit or .htaccess file",
+	 .role = VERB_ADMIN},
 	{0},
 };
 

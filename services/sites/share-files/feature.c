@@ -1,5 +1,6 @@
 #include "services/sites/share-files/feature.h"
 
+#include "services/sites/share-files/removed.h"
 #include "src/cli/verbs.h"
 #include "src/syntax/keys.h"
 
@@ -14,7 +15,7 @@ static const struct key keys[] = {
 
 static const struct verb verbs[] = {
 	{"fill", cmd_fill, "SITE[/PATH] [FILE|DIR] [--replace] [--link=NAME]",
-	 "copy files into a site"},
+	 "copy files into a site", .role = VERB_ADMIN, .node = "data", .service = "share-files"},
 	{0},
 };
 
@@ -26,6 +27,7 @@ static const struct worker workers[] = {
 
 const struct feature share_files_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(struct files_site)},
+	.warn_of_change = removed_sites_warn,
 	.verbs = verbs,
 	.workers = workers,
 };

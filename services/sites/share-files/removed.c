@@ -2,17 +2,6 @@
 
 #include "services/sites/database/feature.h"
 #include "src/base/log.h"
-#include "src/clusterfile/parse.h"
-
-/* NULL: the file has errors, which the nodes report when they check it. */
-static const struct cluster *parse(struct arena *arena, struct difference_text file)
-{
-	static struct config_report ignored;
-
-	ignored = (struct config_report){0};
-	return file.text ? cluster_parse(arena, "cluster.conf", file.text, file.size, &ignored)
-			 : NULL;
-}
 
 /* The added site that probably replaces `removed`: one with its user, or else the first. */
 static const struct cluster_share *successor(const struct cluster *old, const struct cluster *new,
@@ -27,12 +16,9 @@ static const struct cluster_share *successor(const struct cluster *old, const st
 	return found;
 }
 
-void removed_sites_warn(struct difference_text old, struct difference_text new)
+void removed_sites_warn(const struct cluster *before, const struct cluster *after)
 {
-	struct arena arena = {0};
-	const struct cluster *before = parse(&arena, old), *after = parse(&arena, new);
-
-	for (size_t i = 0; before && after && i < before->share_count; i++) {
+	for (size_t i = 0; i < before->share_count; i++) {
 		const struct cluster_share *site = &before->share[i];
 		if (cluster_find_share(after, site->name))
 			continue;
@@ -46,5 +32,4 @@ void removed_sites_warn(struct difference_text old, struct difference_text new)
 				  "section and add `names = %s`, or use `site rename`",
 				  site->name, added->name);
 	}
-	arena_free(&arena);
 }

@@ -5,9 +5,9 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_REMOVED_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_REMOVED_H
 
-#include "src/syntax/difference.h"
+struct cluster;
 
-/* Logs a warning for each site of the `old` cluster file that the `new` one lacks. */
-void removed_sites_warn(struct difference_text old, struct difference_text new);
+/* Logs a warning for each site that the change removes. */
+void removed_sites_warn(const struct cluster *before, const struct cluster *after);
 
 #endif

@@ -41,7 +41,8 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"quota", cmd_quota, "", "show each site's disk usage and quota"},
+	{"quota", cmd_quota, "", "show each site's disk usage and quota", .role = VERB_READ,
+	 .node = "data", .service = "quota-watch"},
 	{0},
 };
 

@@ -125,11 +125,15 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"certificate", cmd_certificate, "", "list the certificates and their expiry"},
+	{"certificate", cmd_certificate, "", "list the certificates and their expiry",
+	 .role = VERB_READ, .node = "data", .service = "certificates"},
 	{"certificate", cmd_certificate, "put SITE [FILE...]",
-	 "install your own key and certificate chain"},
-	{"certificate", cmd_certificate, "remove SITE", "remove your own certificate"},
-	{"certificate", cmd_certificate, "renew SITE", "get a new key and certificate now"},
+	 "install your own key and certificate chain", .role = VERB_ADMIN, .node = "data",
+	 .service = "certificates"},
+	{"certificate", cmd_certificate, "remove SITE", "remove your own certificate",
+	 .role = VERB_ADMIN, .node = "data", .service = "certificates"},
+	{"certificate", cmd_certificate, "renew SITE", "get a new key and certificate now",
+	 .role = VERB_ADMIN, .node = "data", .service = "certificates"},
 	{0},
 };
 

@@ -84,7 +84,8 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"cache", cmd_cache, "purge SITE", "empty a site's page cache on all web nodes"},
+	{"cache", cmd_cache, "purge SITE", "empty a site's page cache on all web nodes",
+	 .role = VERB_OPERATE, .node = "data"},
 	{0},
 };
 

@@ -7,7 +7,6 @@
 #include "services/operation/operator/feature.h"
 #include "services/operation/settings/copy.h"
 #include "src/clusterfile/current.h"
-#include "services/operation/settings/feature.h"
 #include "services/node/vm/feature.h"
 #include "src/base/buffer.h"
 #include "src/base/json.h"
@@ -62,7 +61,7 @@ static const char *copy_for_caller(const struct cluster *cluster, const char *te
 	if (operator_is_admin(cluster))
 		copy_print(buffer_begin(&copy), file);
 	else
-		copy_print_redacted(buffer_begin(&copy), file);
+		copy_print_redacted(buffer_begin(&copy), file, operator_key_is_secret);
 	buffer_end(&copy);
 	return copy.text;
 }

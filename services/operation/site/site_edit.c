@@ -1,4 +1,4 @@
-#include "services/operation/settings/site_edit.h"
+#include "services/operation/site/site_edit.h"
 
 #include <string.h>
 #include <strings.h>

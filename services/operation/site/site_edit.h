@@ -1,7 +1,7 @@
 /* Adds, changes and removes a site's section in the text of a cluster file. All other lines stay. Results
  * are in the arena, or NULL after a message. */
-#ifndef SERVICES_SETTINGS_SITE_EDIT_H
-#define SERVICES_SETTINGS_SITE_EDIT_H
+#ifndef SERVICES_SITE_SITE_EDIT_H
+#define SERVICES_SITE_SITE_EDIT_H
 
 #include "src/site/site.h"
 
