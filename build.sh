@@ -27,8 +27,10 @@ usage: ./build.sh [VERB [ARGUMENT...]]
   test              run the tests that do not depend on the host's speed: the stages
                     check, unit, replay, sim, model, processes, story
   test all          also run timed, asan, fuzz, machines, cluster, scenarios
+                    It skips what is green on this tree; --minutes M is a time budget
+  test status       print what is green, red and stale on this tree
   test STAGE...     run these stages (tests/run.sh describes them); also system, vm,
-                    analyze, chaos, soak; arguments after -- go to pytest
+                    analyze, chaos, full, soak; arguments after -- go to pytest
   demo [VERB...]    six virtual machines serving PHP on http://127.0.0.1:8080/
                     (up, down, status, ctl, kill, cut, ...: ./build.sh demo help)
   image ARGUMENT... bake the image of a role: --profile=web --out DIR

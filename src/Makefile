@@ -176,8 +176,12 @@ $(BUILD)/embedded.c: FORCE
 	@src/embed.sh $(EMBEDDED) >$@.new
 	$(call replace,$@)
 
-# The release's number stands in the file VERSION; behind it, which commit this is.
-COMMIT = $(shell git -c safe.directory='$(CURDIR)' describe --always --exclude '*' --dirty 2>/dev/null)
+# The release's number stands in the file VERSION; behind it, the last commit that changed the product.
+# A commit to the manual or the tests leaves the program as it is, and so all images.
+GIT := git -c safe.directory='$(CURDIR)' --no-optional-locks
+PRODUCT := -- . ':!docs' ':!*.md' ':!tests' ':!bench'
+DIRTY = $(if $(shell $(GIT) status --porcelain --untracked-files=no $(PRODUCT) 2>/dev/null),-dirty)
+COMMIT = $(shell $(GIT) log -1 --format=%h$(DIRTY) $(PRODUCT) 2>/dev/null)
 
 $(BUILD)/version.c: FORCE
 	@mkdir -p $(@D)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh [STAGE…] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
+# run.sh [STAGE…] [--resume] [--minutes M] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
 #
 # Without a stage it runs these. Their outcome does not depend on the host's speed.
 #
@@ -21,15 +21,20 @@
 #   cluster    tests/vm: the tests that share six VMs; a failure gives the next test a new cluster
 #   scenarios  tests/vm: tests with six VMs of their own, most with the shipped timers
 #
+# The result of each test file is kept (tests/results.py). With `all` or --resume, what is green on this
+# tree does not run again. After --minutes M no further file starts; the exit code is then 3.
+# `status` runs nothing, and prints what is green, red and stale.
+#
 # `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
 # These run only when they are named:
 #
 #   chaos      tests/chaos: faults by a seeded schedule on the VMs, while clients note what is
 #              acknowledged: test chaos [--seed N] [--minutes M] (2 minutes)
+#   full       tests/vm/test_full.py: 300,000 files, 5,000 tables and 100 sites; two hours
 #   analyze    tests/analyze.py: static analysis by three tools; minutes
 #   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
 #              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
-#              the stage `cluster` with two processors in each data node;
+#              the stage `full`; the stage `cluster` with two processors in each data node;
 #              each fuzzer for 10 million executions or half an hour
 #
 # A stage that fails does not stop the others. The output ends with a line for each stage, the skipped
@@ -42,12 +47,19 @@ cd "$TOP"
 DEFAULT='check unit replay sim model processes story'
 REST='timed asan fuzz machines cluster scenarios'
 declare -A GROUP=([all]="$DEFAULT $REST" [system]='processes timed asan' [vm]='story machines cluster scenarios')
-ORDER="$DEFAULT $REST chaos analyze soak"
+ORDER="$DEFAULT $REST chaos full analyze soak"
+# The stages of pytest: the folder, the number of workers, and the markers. Most system tests wait for
+# something, so they get more workers than processors. Six VMs need all processors.
+declare -A PYTEST=([processes]='system 5 not timed' [timed]='system 3 timed' [asan]='system 4'
+	[story]='vm 0 story' [machines]='vm 2 machines' [cluster]='vm 0 cluster'
+	[scenarios]='vm 0 scenarios' [full]='vm 0 full')
 
 declare -A wanted=()
 pytest_arguments=()
 chaos_arguments=()
 background_pid=''
+resume='' only_status=''
+deadline=0
 LOG=$BUILD/test-log
 
 export PYTHONDONTWRITEBYTECODE=1
@@ -269,10 +281,39 @@ pytest_failures() { # LOG
 	grep -aE '^(FAILED|ERROR) ' "$1" || tail -n 15 "$1"
 }
 
-run_pytest() { # STAGE FOLDER WORKERS MARKERS
-	local log=$LOG/$1 status=0
-	SUPERVISOR_BIN=${program:-$BUILD/supervisor} /usr/bin/python3 -m pytest -p no:cacheprovider -ra --durations=10 \
-		-n "$3" --dist loadgroup -m "$4" "tests/$2" "${pytest_arguments[@]}" </dev/null 2>&1 | tee "$log" || status=$?
+pytest() {
+	PYTHONPATH=$TOP/tests SUPERVISOR_BIN=${program:-$BUILD/supervisor} /usr/bin/python3 -m pytest \
+		-p no:cacheprovider -p results "--rootdir=$TOP" "$@" </dev/null
+}
+
+# The files with tests of the stage, and those that cannot be loaded.
+files_of() { # STAGE
+	local list=$BUILD/test-files/$1 folder markers
+	[ -n "${PYTEST[$1]-}" ] || return 0
+	read -r folder _ markers <<<"${PYTEST[$1]}"
+	[ -e "$list" ] || HALF=$(half "$1") pytest --collect-only -q -m "$markers" "tests/$folder" |
+		sed -nE 's,^(ERROR )?(tests/\w+/test_\w+\.py)(::| |$).*,\2,p' | sort -u >"$list" || true
+	cat "$list"
+}
+
+half() { # STAGE
+	[ "$1" != asan ] || [ -n "${SOAK-}" ] || echo yes
+}
+
+results() { # todo|status STAGE
+	files_of "$2" | xargs tests/results.py "$@"
+}
+
+run_pytest() { # STAGE
+	local log=$LOG/$1 status=0 folder workers markers
+	read -r folder workers markers <<<"${PYTEST[$1]}"
+	local -a files=("tests/$folder")
+	[ -z "$resume" ] || mapfile -t files < <(results todo "$1")
+	# The files of the stage `cluster` build on each other.
+	[ "$1" != cluster ] || mapfile -t files < <(printf '%s\n' "${files[@]}" | LC_ALL=C sort)
+	# The user's arguments may select only a part of a file, which is no result.
+	HALF=$(half "$1") pytest -ra --durations=10 -n "$workers" --dist loadgroup -m "$markers" "--deadline=$deadline" \
+		"${files[@]}" "${pytest_arguments[@]:---record=$1}" 2>&1 | tee "$log" || status=$?
 	sed -nE "s/^SKIPPED \[([0-9]+)\] [^ ]+ /\1 $1: /p" "$log" >>"$LOG/skips"
 	# 5: no test was selected. That is all right only if the user has narrowed the selection.
 	if [ "$status" -eq 0 ] || { [ "$status" -eq 5 ] && [ ${#pytest_arguments[@]} -gt 0 ]; }; then
@@ -283,14 +324,13 @@ run_pytest() { # STAGE FOLDER WORKERS MARKERS
 	fi
 }
 
-# More workers than processors: most of these tests wait for something.
 stage_processes() {
-	run_pytest processes system 5 'not timed'
+	run_pytest processes
 }
 
 stage_timed() {
 	need_packages browser
-	run_pytest timed system 3 timed
+	run_pytest timed
 }
 
 # A sanitizer writes its reports into files: nobody reads the messages of some processes.
@@ -301,9 +341,10 @@ stage_asan() {
 		report FAILED asan "does not build"
 		return
 	fi
-	HALF=$([ -n "${SOAK-}" ] || echo yes) ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
-		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports run_pytest asan system 4 ''
+	ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
+		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports run_pytest asan
 	if compgen -G "$reports.*" >/dev/null; then
+		rm -rf "$BUILD/test-results/asan" # a report names no test
 		tail -n +1 "$reports".*
 		head -qn 15 "$reports".* | note_failure "asan: a sanitizer's report"
 		report FAILED asan "sanitizer reports: $(compgen -G "$reports.*" | tr '\n' ' ')"
@@ -316,17 +357,18 @@ prepare_vms() {
 	[ -e /etc/mtab ] || as_root ln -s ../proc/self/mounts /etc/mtab
 }
 
-# tests/vm/conftest.py assigns the tests to the parts. Six VMs need all processors: no second worker.
-run_vm_part() { # PART WORKERS
+# tests/vm/conftest.py assigns the tests to the parts.
+run_vm_part() { # PART
 	prepare_vms
 	[ "$1" = story ] || need_packages cloud
-	run_pytest "$1" vm "$2" "$1"
+	run_pytest "$1"
 }
 
-stage_story() { run_vm_part story 0; }
-stage_machines() { run_vm_part machines 2; }
-stage_cluster() { run_vm_part cluster 0; }
-stage_scenarios() { run_vm_part scenarios 0; }
+stage_story() { run_vm_part story; }
+stage_machines() { run_vm_part machines; }
+stage_cluster() { run_vm_part cluster; }
+stage_scenarios() { run_vm_part scenarios; }
+stage_full() { run_vm_part full; }
 
 stage_chaos() {
 	local log=$LOG/chaos status=0
@@ -369,6 +411,7 @@ stage_soak() {
 	for stage in ${GROUP[system]} ${GROUP[vm]}; do
 		SOAK=1 "stage_$stage"
 	done
+	stage_full
 	DEMO_DATA_PROCESSORS=2 stage_cluster
 	soak_disks
 	FUZZ_SECONDS=${FUZZ_SECONDS:-1800} FUZZ_RUNS=${FUZZ_RUNS:-10000000} stage_fuzz
@@ -445,7 +488,15 @@ is_wanted() { # STAGE
 parse_arguments() {
 	while [ $# -gt 0 ]; do
 		case $1 in
-		all | system | vm) want ${GROUP[$1]} ;;
+		all) resume=yes && want ${GROUP[all]} ;;
+		system | vm) want ${GROUP[$1]} ;;
+		status) only_status=yes ;;
+		--resume) resume=yes ;;
+		--minutes)
+			[[ ${2-} =~ ^[1-9][0-9]*$ ]] || die "--minutes: found '${2-}', expected a number above 0"
+			resume=yes deadline=$((EPOCHSECONDS + 60 * $2))
+			shift
+			;;
 		chaos)
 			want chaos
 			if [[ ${2:-} == -* ]]; then
@@ -459,14 +510,24 @@ parse_arguments() {
 			;;
 		-* | */*) break ;;
 		*)
-			[[ " $ORDER " == *" $1 "* ]] || die "unknown stage '$1'; expected all, system, vm, ${ORDER// /, }"
+			[[ " $ORDER " == *" $1 "* ]] || die "unknown stage '$1'; expected all, status, system, vm, ${ORDER// /, }"
 			want "$1"
 			;;
 		esac
 		shift
 	done
 	pytest_arguments=("$@")
-	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT
+	[ $# -eq 0 ] || resume=''
+	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT ${only_status:+$REST}
+}
+
+has_failed() { # STAGE-PATTERN
+	grep -qE "^$1 +FAILED" "$LOG/summary"
+}
+
+is_due() { # STAGE
+	[ "$deadline" -eq 0 ] || [ "$EPOCHSECONDS" -lt "$deadline" ] || return 1
+	[ -z "$resume" ] || [ "$1" = chaos ] || [ -n "$(results todo "$1")" ]
 }
 
 run_stages() { # STAGE…: those that are wanted and have not run yet
@@ -474,9 +535,12 @@ run_stages() { # STAGE…: those that are wanted and have not run yet
 	for stage; do
 		is_wanted "$stage" || continue
 		unset "wanted[$stage]"
+		is_due "$stage" || continue
 		say "test: $stage"
 		begun=$SECONDS
+		[ -n "${PYTEST[$stage]-}" ] || tests/results.py begin "$stage"
 		"stage_$stage"
+		[ -n "${PYTEST[$stage]-}" ] || tests/results.py end "$stage" "$(has_failed "$stage" && echo red || echo green)"
 		echo "$stage $((SECONDS - begun))" >>"$LOG/times"
 	done
 }
@@ -514,10 +578,27 @@ print_skips() {
 		sort -k 2,2 -k 1,1nr
 }
 
+print_status() { # STAGE…
+	local stage code=0
+	say "results on this tree"
+	for stage in $ORDER; do
+		[[ " $* " != *" $stage "* ]] || results status "$stage" || code=3
+	done
+	return "$code"
+}
+
 main() {
 	parse_arguments "$@"
+	local stages=("${!wanted[@]}") code=0
+	rm -rf "$BUILD/test-files"
+	mkdir -p "$BUILD/test-files"
+	if [ -n "$only_status" ]; then
+		print_status "${stages[@]}"
+		return
+	fi
 	rm -rf "$LOG"
 	mkdir -p "$LOG"
+	touch "$LOG/summary" "$LOG/times"
 	if is_wanted processes; then
 		start_background
 		run_stages processes story
@@ -528,11 +609,13 @@ main() {
 	say "summary ($SECONDS s: $(paste -sd , "$LOG/times" | sed 's/,/, /g'))"
 	cat "$LOG/summary"
 	print_skips
-	if grep -qE '^[^ ]+ +FAILED' "$LOG/summary"; then
+	[ -z "$resume" ] || print_status "${stages[@]}" || code=$?
+	if has_failed '[^ ]+'; then
 		[ ! -e "$LOG/failures" ] || cat "$LOG/failures"
 		printf '%s\n' "${c_red}some tests failed${c_off}"
 		exit 1
 	fi
+	exit "$code"
 }
 
 main "$@"

@@ -309,7 +309,7 @@ class Cluster:
         files = [os.path.join(self.build, "supervisor")]
         for path, directories, names in os.walk(os.path.join(TOP, "image")):
             directories[:] = sorted(d for d in directories if d not in ("demo", "__pycache__"))
-            files += [os.path.join(path, name) for name in sorted(names)]
+            files += [os.path.join(path, name) for name in sorted(names) if not name.endswith(".md")]
         for top in filter(None, (self.site or SITE, self.app and self.app_share.folder)) if role == "data" else ():
             for path, directories, names in os.walk(top):
                 directories.sort()

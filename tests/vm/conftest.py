@@ -1,4 +1,4 @@
-"""The tests on virtual machines are in four parts, which tests/run.sh runs one after the other. Each test gets its part as a marker.
+"""The tests on virtual machines are in five parts, which tests/run.sh runs one after the other. Each test gets its part as a marker.
 
 The tests of `cluster` share one cluster, in the order of their files' names: the last ones power it off. After a failure the next test gets
 a new cluster, so that one failure does not cause others.
@@ -22,6 +22,7 @@ PARTS = {
     "story": "the one story of ./build.sh test",
     "cluster": "shares six machines with other tests",
     "scenarios": "has six machines of its own, with the shipped timers",
+    "full": "the story of a full, aged cluster",
     "machines": "needs an image or a single machine",
 }
 REPORTS_MAX = 2  # of a session: the first failures are the ones to read
@@ -71,8 +72,8 @@ def pytest_configure(config):
 
 
 def part_of(item):
-    if item.path.name == "test_story.py":
-        return "story"
+    if item.path.stem in ("test_story", "test_full"):
+        return item.path.stem.removeprefix("test_")
     if "cluster" in item.fixturenames:
         return "cluster"
     return "scenarios" if hasattr(item.module, "own_machines") or "hosting" in item.fixturenames else "machines"

@@ -1,0 +1,84 @@
+"""`test all` takes hours. It could not go on where it had stopped, so it never ran as one command."""
+
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path.append(str(TESTS))
+import results  # noqa: E402
+
+A, B, PAGE = "tests/system/test_a.py", "tests/system/test_b.py", "tests/system/test_page.py"
+FILES = {A: "import middle\ndef test_one(): pass\ndef test_two(): pass\n", B: "def test_one(): pass\n",
+         PAGE: 'def test_one(): open("docs/page.md")\n', "tests/system/middle.py": "import deep\n", "tests/system/deep.py": "",
+         "docs/page.md": "", "src/main.c": "", "src/README.md": "", "tests/vm/site/a.php": "", ".gitignore": "build\n__pycache__\n"}
+
+
+class Project:
+    def __init__(self, top):
+        self.top = top
+        subprocess.run(["git", "init", "-q", top], check=True)
+        for name, text in FILES.items():
+            self.append(name, text)
+
+    def append(self, name, text):
+        (self.top / name).parent.mkdir(parents=True, exist_ok=True)
+        with open(self.top / name, "a", encoding="ascii") as file:
+            file.write(text)
+
+    def python(self, *words):
+        environment = {**os.environ, "TOP": str(self.top), "BUILD": str(self.top / "build"), "PYTHONPATH": str(TESTS)}
+        return subprocess.run([sys.executable, *words], cwd=self.top, env=environment, capture_output=True, text=True, check=False)
+
+    def run(self, *options):
+        self.python("-m", "pytest", "-p", "no:cacheprovider", "-p", "results", "--rootdir=.", "--record=processes", *options, A, B, PAGE)
+        return self.states()
+
+    def states(self):
+        tree = results.Tree(self.top, self.top / "build/test-results")
+        return " ".join(tree.state("processes", file) for file in (A, B, PAGE))
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def test_a_change_makes_stale_only_what_depends_on_it(project, monkeypatch):
+    assert project.run("-n", "2") == "green green green"
+    for name, expected in {"tests/system/deep.py": "stale green green", B: "green stale green", "docs/page.md": "green green stale",
+                           "src/README.md": "green green stale", "src/main.c": "stale stale stale",
+                           "tests/vm/site/a.php": "stale stale stale"}.items():
+        project.append(name, "\n")
+        assert project.states() == expected, name
+        (project.top / name).write_text(FILES[name])
+    monkeypatch.setenv("DEMO_SOMETHING", "2")
+    assert project.states() == "stale stale stale"
+
+
+def test_a_run_that_dies_keeps_the_results_of_whole_files(project):
+    project.append(A, "def test_one(): assert False\n")
+    project.append(PAGE, "def test_two(): __import__('os')._exit(1)\n")
+    assert project.run() == "red green stale"
+    assert project.python(TESTS / "results.py", "todo", "processes", A, B, PAGE).stdout.split() == [PAGE, A]
+    status = project.python(TESTS / "results.py", "status", "processes", A, B, PAGE)
+    assert (status.returncode, status.stdout.split()) == (1, "processes 1 green, 1 red, 1 stale red: a stale: page".split())
+
+
+@pytest.mark.parametrize("workers", ["0", "1"])
+def test_no_file_starts_after_the_deadline(project, workers):
+    project.append(A, "def test_one(): __import__('time').time = lambda: 5e9\n")
+    assert project.run("--deadline=4e9", "-n", workers) == "green stale stale"
+
+
+def test_a_change_during_a_stage_leaves_it_stale(project):
+    def run_stage(change):
+        project.python(TESTS / "results.py", "begin", "unit")
+        project.append("src/main.c", change)
+        project.python(TESTS / "results.py", "end", "unit", "green")
+        return project.python(TESTS / "results.py", "status", "unit").stdout.split()
+
+    assert [run_stage("\n"), run_stage("")] == [["unit", "1", "stale"], ["unit", "1", "green"]]
