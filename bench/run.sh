@@ -106,7 +106,7 @@ bench_sites() {
 }
 
 bench_full() {
-	FULL_SIZES='empty tenth full' "$TOP/build.sh" test full -- -k 'read_every or loses_power or drained or largest'
+	FULL_SIZES='empty tenth full' "$TOP/build.sh" test full -- -k 'loses_power or is_saved'
 }
 
 bench_site() {

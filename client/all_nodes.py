@@ -12,7 +12,7 @@ from transport import Transport, for_each, printable
 LINE_BYTES = 1 << 20
 DISRUPTIVE = ("poweroff", "reboot", "halt", "drain", "stop", "restart", "kill")
 ONLY_ONCE = ("apply", "fill", "site add", "site remove", "lease move", "fence confirm", "fence discard", "database load", "database dump",
-             "database upgrade", "certificate put", "certificate remove", "certificate renew")
+             "database upgrade", "certificate put", "certificate remove", "certificate renew", "verify repair")
 
 
 def parse_json(line: str) -> Any:

@@ -60,7 +60,8 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
 def next_steps(order: machines_file.Order) -> str:
     addresses = [order.web_address] if order.web_address else [one.endpoint for one in order.machines if one.role == "web"]
     return (f"{order.name} is running at {' and '.join(f'http://{address}/' for address in addresses)}\n"
-            + ("next: point the sites' DNS records there" if order.sites else f"next: supervisor -H {order.name} fill {order.site} DIRECTORY"))
+            f"next: point the DNS records of {'the sites' if order.sites else order.site} there"
+            + f"\nnext: supervisor -H {order.name} fill {order.site} DIRECTORY" * (not order.sites))
 
 
 def run(command: Command, path: str) -> str:

@@ -108,7 +108,7 @@ def replication(responses: Responses) -> tuple[str, Problem | None]:
 
 def judge(responses: Responses, errors: dict[str, str]) -> Row:
     """The JSON of `status --cluster`. `errors`: why a node has not responded."""
-    report: Row = {"nodes": [], "addresses": [], "replication": "unknown", "disk_bytes": 0, "free_bytes": 0, "sites": []}
+    report: Row = {"nodes": [], "addresses": [], "replication": "unknown", "disk_bytes": 0, "free_bytes": 0, "sites": [], "lacks": []}
     problems = [Problem(UNKNOWN, error) for error in errors.values()]
     if responses:
         view = best_view(responses)
@@ -122,5 +122,6 @@ def judge(responses: Responses, errors: dict[str, str]) -> Row:
         report["addresses"] = [{key: lease[key] for key in ("name", "address", "holder", "prefer")} for lease in view["lease"]]
         for listed in sorted((one["site list"] for one in responses.values() if "site list" in one), key=lambda one: one["disk_bytes"])[-1:]:
             report.update(sites=[site["site"] for site in listed["sites"]], disk_bytes=listed["disk_bytes"], free_bytes=listed["free_bytes"])
+            report["lacks"] = listed["lacks"] if fits(listed.get("lacks"), [str]) else []  # an older node sends none
     problems.sort(key=lambda problem: -LEVELS.index(problem.level))
     return {"state": problems[0].level if problems else OK, "problems": [dataclasses.asdict(problem) for problem in problems], **report}

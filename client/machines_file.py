@@ -5,6 +5,7 @@ import ipaddress
 import re
 
 import cluster_file
+import defaults
 import vm_plan
 from clusters import ClientError
 from machine import Machine
@@ -13,8 +14,6 @@ from vm_plan import VmPlan
 ROLES = ("data", "php", "web")
 LISTS = (*ROLES, "hosts", "witness")
 HOST = re.compile(r"(?:root@)?([A-Za-z0-9][A-Za-z0-9._-]*)")
-# The lease lets a data node pause for 2.4 s, and its disk for 18 s.
-DEFAULTS = {"lease": "6s", "php-version": "8.4"}
 HEALTH_PORT = "7980"
 # Name: the last byte, the role, and the preferred node.
 ADDRESSES = {"web": (100, "web", "web1"), "nfs-a": (101, "data", "data1"), "nfs-b": (102, "data", "data2"), "db": (103, "data", "data2")}
@@ -114,14 +113,16 @@ def free_network(order: Order) -> ipaddress.IPv4Network:
 def render(order: Order, database: bool) -> str:
     network = free_network(order)
     common = [server for server in order.machines[0].nameservers if all(server in one.nameservers for one in order.machines)]
-    defaults = DEFAULTS | {"network": "wireguard", "database": "db" * database, "nameserver": " ".join(common[:3]),
-                           "health-port": "" if order.web_address else HEALTH_PORT,
-                           "voters": "data1 data2 witness" if order.machines[-1].role == "witness" else "data1 data2 php1 php2 web1"}
-    text = order.top + "".join(f"{key} = {value}\n" for key, value in defaults.items() if value and not cluster_file.values(order.top, key))
+    own = {"network": "wireguard", "database": "db" * database, "nameserver": " ".join(common[:3]),
+           "health-port": "" if order.web_address else HEALTH_PORT,
+           "voters": "data1 data2 witness" if order.machines[-1].role == "witness" else "data1 data2 php1 php2 web1"}
+    # The sites of a backup keep their meaning.
+    top = text = order.top + defaults.missing(order.top, defaults.OF_CLUSTER | ({} if order.sites else defaults.OF_SITES) | own)
     for machine in order.machines:
         text = cluster_file.add_node(text, machine, network)
     for name, (number, role, prefer) in ADDRESSES.items():
         address = f"{order.web_address}/32" if name == "web" and order.web_address else f"{network[number]}/{network.prefixlen}"
         if name != "db" or database:
             text += f"[address {name}]\naddress = {address}\nrole = {role}\nprefer = {prefer}\n\n"
-    return text + (order.sites or f"[site {order.site}]\naddress = nfs-a\nuser = 1001\n" + "database = yes\n" * database)
+    first = {"address": "nfs-a", "user": "1001", "database": "yes" * database} | defaults.new_site(top)
+    return text + (order.sites or f"[site {order.site}]\n{defaults.missing('', first)}")

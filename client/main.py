@@ -11,6 +11,7 @@ import all_nodes
 import clusters
 import create
 import dashboard
+import defaults
 import members
 import one_node
 import routing
@@ -31,6 +32,14 @@ def answer(command: Command, text: str) -> int:
     return 0
 
 
+def apply_defaults(transport: Transport, command: Command) -> int:
+    command.allow("--yes")
+    node = routing.choose(transport, Command(["apply"]))
+    words = ["apply", "-", *(word for word in command.words if word.startswith("-"))]
+    text = defaults.added_to(transport.call(node, ["config"]))
+    return one_node.run(transport, node, one_node.Request(words, text.encode(), terminal=not command.has("--yes") and sys.stdin.isatty()))
+
+
 def manage_clusters(command: Command) -> int:
     match command.arguments:
         case ["connect", cluster_file, host_keys]:
@@ -42,10 +51,13 @@ def manage_clusters(command: Command) -> int:
         case ["upgrade"]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
                 return answer(command, upgrade.run(transport, command))
+        case ["defaults"]:
+            with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
+                return apply_defaults(transport, command)
         case ["list"]:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
-    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 
 def refuse_extras(command: Command, arguments: int, *options: str) -> None:

@@ -22,7 +22,7 @@ SMALL_BYTES = 1 << 20  # services/operation/operator/serve.c
 BLOCK_BYTES = 1 << 16
 COMPRESSED = (b"\x1f\x8b", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"BZh", b"PK\x03\x04")
 ASKS = ("apply", "site add", "site remove", "site rename", "site clone", "site purge", "restore", "fence confirm", "fence discard",
-        "database upgrade")
+        "database upgrade", "verify repair")
 
 
 @dataclasses.dataclass

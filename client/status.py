@@ -68,6 +68,8 @@ def lines(report: Row, name: str) -> Iterator[str]:
         yield f"disk         {size(report['free_bytes'])} of {size(report['disk_bytes'])} free"
     if sites:
         yield f"sites        {len(sites)}: {' '.join(sites[:SITES_SHOWN])}{' …' if sites[SITES_SHOWN:] else ''}"
+    if report["lacks"]:
+        yield f"still lacks  {', '.join(report['lacks'])}"
     if problems:
         yield ""
     for problem in problems[:PROBLEMS_SHOWN]:

@@ -106,7 +106,7 @@ const struct key own_top_keys[] = {
 	 "nodes that may apply settings, drain other nodes and move their addresses, or `none`",
 	 COMMAS, .set = set_operators, .parts = PART(CLUSTER_NODES)},
 	{"lease", "`1s`",
-	 "duration of a lease, 500ms to 30s; all failover times are derived from it", 0, KIND_TIME,
+	 "duration of a lease, 500ms to 30s; most failover times are derived from it", 0, KIND_TIME,
 	 .at = AT(timers.lease), .least = TIMERS_LEASE_MIN_MS, .most = TIMERS_LEASE_MAX_MS,
 	 .step = 100, .parts = PART(CLUSTER_TIMES)},
 	{"strict-reads", "`no`",

@@ -57,6 +57,8 @@ struct feature {
 			   struct config_report *report);
 	/* For `supervisor check`: reports what works, but perhaps not as intended. */
 	void (*warn)(const struct cluster *cluster, struct config_report *warnings);
+	/* For `status`: what the cluster lacks for production, or NULL. */
+	const char *(*lacks)(const struct cluster *cluster);
 	/* For `apply`, on each node: what this machine is too small for, or NULL. */
 	const char *(*warn_of_machine)(const struct cluster *cluster,
 				       const struct cluster_node *self);

@@ -54,6 +54,26 @@ def test_the_file_of_the_manual_gives_a_cluster_whose_services_compile(client, t
     assert f"address = 10.{78 if more else 77}.0.11/24" in text, "the tunnel must not hide the name server"
 
 
+def test_a_new_cluster_takes_2000_sites_and_the_manual_has_its_settings(client):
+    text = planned(client, EXAMPLE)
+    assert "quota = 5G" in text.partition("[site ")[2]
+    client.clusters.summarize(text + "".join(f"[site s{n}.example]\naddress = nfs-b\nuser = {n}\n" for n in range(1002, 3001)), "cluster.conf")
+    for key, value in (client.defaults.OF_CLUSTER | client.defaults.OF_SITES).items():
+        assert re.search(rf"\| `{key}` \| \[?`{value}`", (TOP / "docs/start/install.md").read_text())
+    own = planned(client, EXAMPLE + 'new-site = "closed=/a /b" database=no\n')
+    assert own.endswith("user = 1001\ndatabase = no\nclosed = /a /b\n")
+
+
+def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
+    old = "unknown-hosts = first-site\n" + client.cluster_file.without(planned(client, EXAMPLE), client.defaults.OF_SITES)
+    for name, keys in {"warm": "user = 1002\nwarm-up = /", "one": "user = 1003", "other": "user = 1003", "nobody": ""}.items():
+        old += f"[share {name}]\naddress = nfs-a\n{keys}\n"
+    new = client.defaults.added_to(old)
+    client.clusters.summarize(new, "cluster.conf")
+    assert client.cluster_file.values(new, "idle-stop") == ["15m", *["never"] * 4] and "refuse" not in new
+    assert client.defaults.added_to(new) == new
+
+
 def test_a_file_as_people_type_it_names_the_same_machines(client):
     typed = "\ufeff" + EXAMPLE.replace("data = 203.0.113.11 ", "Data=root@203.0.113.11,  # first\n  data = ").replace("\n", "\r\n")
     planned(client, typed)

@@ -4,6 +4,7 @@ The cluster consists of processes, so NFS, quotas and `cluster create` are left 
 """
 
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -21,6 +22,7 @@ import application  # noqa: E402
 PAGE = os.path.join(TOP, "docs/start/wordpress.md")
 SITE = "blog.example"
 WEB_NODE = "203.0.113.31"
+NEW_SITE = re.search(r'"new-site": "(.*?)"', pathlib.Path(TOP, "client/defaults.py").read_text())[1]
 
 
 class Installed(ProcessCluster):
@@ -31,7 +33,8 @@ class Installed(ProcessCluster):
         (home / "bin").mkdir()
         (home / "bin/supervisor").symlink_to(BINARY)
         key = self.type("ssh-keygen -qt ed25519 -N '' -f key; cat key.pub")
-        super().__init__(f"database = db\noperator-key = admin {key}", "[site example.org]\naddress = nfs\nuser = 1001\n")
+        super().__init__(f"database = db\nnew-site = {NEW_SITE}\noperator-key = admin {key}",
+                         "[site example.org]\naddress = nfs\nuser = 1001\n")
 
     def cluster_file(self):
         return super().cluster_file().replace("cluster = testing", "cluster = hosting")
@@ -79,7 +82,6 @@ def test_the_commands_of_the_tutorial_give_a_blog(hosting):
     with open(PAGE, encoding="utf-8") as page:
         add, copy, install, request, change = (lines for _, _, lines in FENCE.findall(page.read()))
     hosting.type(add)
-    wait_for("the site's database", (hosting.data / SITE / ".database/name").exists)
     hosting.wait_ready()
     hosting.type(copy)
     password = hosting.type(install).strip()

@@ -267,11 +267,17 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static const char *lacks(const struct cluster *cluster)
+{
+	return backup_settings(cluster)->repository ? NULL : "backups (key backup)";
+}
+
 const struct feature backup_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct backup_settings), &defaults},
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct backup_site), NULL},
 	.keys[KEYS_NODE] = {node_keys, sizeof(struct backup_secrets), NULL},
 	.resolve = resolve,
+	.lacks = lacks,
 	.check_node = check_node,
 	.verbs = verbs,
 	.workers = workers,

@@ -92,9 +92,15 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static const char *lacks(const struct cluster *cluster)
+{
+	return notify_settings(cluster)->targets.count ? NULL : "messages (key notify)";
+}
+
 const struct feature notify_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct notify_settings), NULL},
 	.resolve = resolve,
+	.lacks = lacks,
 	.variables = variables,
 	.verbs = verbs,
 	.workers = workers,

@@ -210,6 +210,8 @@ static const struct verb verbs[] = {
 	{"cluster", cmd_client,
 	 "upgrade --images=DIR|--back [--timeout=SECONDS] [--pause=SECONDS] [--yes]",
 	 "boot new images, node by node", .role = VERB_LOCAL},
+	{"cluster", cmd_client, "defaults [--yes]", "add the settings that new clusters get",
+	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys",
 	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "list", "list the clusters that -H knows", .role = VERB_LOCAL},
@@ -231,9 +233,20 @@ static const struct worker hooks[] = {
 	{0},
 };
 
+static const char *lacks(const struct cluster *cluster)
+{
+	size_t admins = 0;
+
+	for (const struct operator_key *key = operator_settings(cluster)->keys; key;
+	     key = key->next)
+		admins += key->role == OPERATOR_ADMIN;
+	return admins == 1 ? "a second admin (key operator-key)" : NULL;
+}
+
 const struct feature operator_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct operator_settings), &defaults},
 	.resolve = resolve,
+	.lacks = lacks,
 	.refuse_change = refuse_change,
 	.variables = variables,
 	.verbs = verbs,

@@ -69,7 +69,7 @@ static void say_plan(struct settings_apply *apply, const char *node, const char 
 		}
 	}
 	line[used] = '\0';
-	say(apply, "%s, if applied: %s", node, used > 0 ? line : "nothing to do");
+	say(apply, "%s" SETTINGS_PLAN "%s", node, used > 0 ? line : "nothing to do");
 }
 
 /* A line of it for each of the text's. */

@@ -291,7 +291,8 @@ static int follow(const struct client_options *options, struct channel *channel)
 		snprintf(text, sizeof(text), "%.*s", (int)message.bytes,
 			 (const char *)message.data);
 		if (message.type == SETTINGS_LINE) {
-			fprintf(stderr, "%s\n", text);
+			if (!options->brief || !strstr(text, SETTINGS_PLAN))
+				fprintf(stderr, "%s\n", text);
 		} else if (message.type == SETTINGS_ASK) {
 			if (!options->yes && !confirm("All nodes would take this. Apply it?",
 						      "not applied", "--yes applies it"))

@@ -35,8 +35,9 @@ enum settings_message {
 	SETTINGS_END,  /* good; data: a text */
 };
 
-#define SETTINGS_SOCKET	     "settings" /* below the supervising process's run directory */
-#define SETTINGS_SERVERS_MAX 4		/* there are two data nodes */
+#define SETTINGS_PLAN	     ", if applied: " /* in a line, between a node and what it would do */
+#define SETTINGS_SOCKET	     "settings"	      /* below the supervising process's run directory */
+#define SETTINGS_SERVERS_MAX 4		      /* there are two data nodes */
 #define SETTINGS_POLL_MAX    (CLUSTER_NODES_MAX + SETTINGS_SERVERS_MAX + 8)
 
 /* The node at the other end. */

@@ -1,25 +1,31 @@
 /* supervisor site list | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
 #include <dirent.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "services/sites/database/feature.h"
 #include "services/operation/settings/cmd_apply.h"
-#include "src/clusterfile/current.h"
+#include "services/operation/site/cmd_site.h"
 #include "services/operation/site/feature.h"
 #include "services/operation/site/site_edit.h"
+#include "services/sites/database/feature.h"
+#include "services/sites/database/name.h"
+#include "services/web/lighttpd/site.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/cli/answer.h"
 #include "src/cli/client.h"
-#include "services/operation/site/cmd_site.h"
-#include "services/web/lighttpd/site.h"
+#include "src/cli/view.h"
+#include "src/clusterfile/current.h"
 #include "src/syntax/host.h"
 
-#define DATA "/data"
+#define DATA	 "/data"
+#define READY_MS 120000
+#define LOOK_MS	 100
 
 /*
  * A user that no site has. Removed sites keep theirs, because they keep their files; one that is
@@ -89,11 +95,59 @@ const char *cmd_site_add(struct arena *arena, const struct cluster *cluster, con
 static const char *add_site(struct arena *arena, const struct client_options *options,
 			    const char *text)
 {
+	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
 	struct new_site site = {.host = options->argument[1],
 				.setting = options->argument + 2,
 				.settings = (size_t)options->arguments - 2};
 
-	return cmd_site_add(arena, current_parse(arena, "cluster.conf", text), text, &site);
+	if (cluster)
+		site.usual = site_settings(cluster)->new_site;
+	return cmd_site_add(arena, cluster, text, &site);
+}
+
+/* Either data node may make the directory and the database, so there is no event to wait for. */
+static bool wait_for_site(const struct client_options *options, const struct cluster_share *site)
+{
+	static struct view view;
+	char path[sizeof(DATA "/") + NAME_BYTES], database[DATABASE_NAME_BYTES];
+
+	snprintf(path, sizeof(path), DATA "/%s", site->name);
+	if (!view_load(&view, options->run_dir, VIEW_SERVICES) ||
+	    !view_service(&view, "share-files", NULL))
+		return false;
+	for (int waited_ms = 0; waited_ms < READY_MS; waited_ms += LOOK_MS) {
+		if (access(path, F_OK) == 0 &&
+		    (!database_site(site)->enabled || name_published(site->name, database)))
+			return true;
+		poll(NULL, 0, LOOK_MS);
+	}
+	return false;
+}
+
+static int add_and_wait(const struct client_options *options)
+{
+	static struct arena arena;
+	struct client_options brief = *options;
+	char line[HOST_BYTES + 2 * NAME_BYTES + 64];
+
+	brief.brief = true;
+	const int code = apply_edit(&brief, add_site);
+	const struct cluster *cluster = code ? NULL : current_cluster(&arena, options->run_dir);
+	const struct cluster_share *site = NULL;
+	char name[NAME_BYTES];
+
+	if (cluster && name_of(options->argument[1], name))
+		site = cluster_find_share(cluster, name);
+	if (!site)
+		return code;
+	if (!wait_for_site(options, site))
+		log_warnx("warning: %s cannot be filled yet; see `supervisor why`", site->name);
+	snprintf(line, sizeof(line), "its URL is https://%s/", site->host);
+	answer_line(line);
+	snprintf(line, sizeof(line), "next: supervisor -H %s fill %s DIRECTORY", cluster->name,
+		 site->name);
+	answer_line(line);
+	return EXIT_FINE;
 }
 
 /* The short name stays, so nothing moves. The old host names stay too, so no link breaks. */
@@ -158,6 +212,11 @@ static void print_json(const struct cluster *cluster)
 		json_close(&first, '}');
 	}
 	json_close(&first, ']');
+	json_open(&first, "lacks", '[');
+	for (const struct feature *const *feature = features; *feature; feature++)
+		if ((*feature)->lacks && (*feature)->lacks(cluster))
+			json_string(&first, NULL, (*feature)->lacks(cluster));
+	json_close(&first, ']');
 	const bool mounted =
 		stat(DATA, &data) == 0 && stat("/", &root) == 0 && data.st_dev != root.st_dev;
 	if (!mounted || statvfs(DATA, &disk) < 0)
@@ -197,7 +256,7 @@ int cmd_site(int argc, char **argv)
 	if (strcmp(action, "list") == 0 && options.arguments == 1)
 		return list_sites(&options);
 	if (strcmp(action, "add") == 0 && options.arguments >= 2)
-		return apply_edit(&options, add_site);
+		return add_and_wait(&options);
 	if (strcmp(action, "remove") == 0 && options.arguments == 2)
 		return apply_edit(&options, remove_site);
 	if (strcmp(action, "rename") == 0 && options.arguments == 3)

@@ -2,9 +2,18 @@
 #ifndef SUPERVISOR_SERVICES_SITE_FEATURE_H
 #define SUPERVISOR_SERVICES_SITE_FEATURE_H
 
-#include "src/feature/feature.h"
+#include "src/site/site.h"
 
 extern const struct feature site_feature;
+
+struct site_settings {
+	struct words new_site; /* KEY=VALUE */
+};
+
+static inline struct site_settings *site_settings(const struct cluster *cluster)
+{
+	return feature_settings(&site_feature, KEYS_TOP, cluster->settings);
+}
 
 int cmd_site(int argc, char **argv);
 

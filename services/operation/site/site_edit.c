@@ -31,13 +31,43 @@ static const char *value_of(const char *setting)
 	return *value && (!backslash || backslash[1 + strspn(backslash + 1, " \t")]) ? value : NULL;
 }
 
+static bool same_key(const char *a, const char *b)
+{
+	return key_length(a) == key_length(b) && strncasecmp(a, b, key_length(a)) == 0;
+}
+
 static bool is_given(const struct new_site *site, const char *key)
 {
 	for (size_t i = 0; i < site->settings; i++)
-		if (key_length(site->setting[i]) == strlen(key) &&
-		    strncasecmp(site->setting[i], key, strlen(key)) == 0)
+		if (same_key(site->setting[i], key))
 			return true;
 	return false;
+}
+
+static bool omits_usual(const struct new_site *site, const char *setting)
+{
+	for (size_t i = 0; i < site->usual.count; i++)
+		if (same_key(site->usual.word[i], setting))
+			return strcmp(setting + key_length(setting), "=") == 0;
+	return false;
+}
+
+bool site_edit_may_be_usual(const char *setting)
+{
+	return value_of(setting) && !same_key(setting, "address") && !same_key(setting, "user") &&
+	       !same_key(setting, "port");
+}
+
+static const char *with_line(struct arena *arena, const char *section, const char *setting)
+{
+	const char *value = value_of(setting);
+
+	if (!value) {
+		log_warnx("found \"%s\", expected KEY=VALUE on one line", setting);
+		return NULL;
+	}
+	return allocated(arena_printf(arena, "%s%.*s = %s\n", section, (int)key_length(setting),
+				      setting, value));
 }
 
 /* The file server's address with the fewest sites; NULL: there is none. */
@@ -85,16 +115,13 @@ const char *site_edit_add(struct arena *arena, const char *text, const struct cl
 		port++;
 	if (port != usual && !is_given(site, "port"))
 		section = allocated(arena_printf(arena, "%sport = %u\n", section, port));
-	for (size_t i = 0; i < site->settings; i++) {
-		const char *setting = site->setting[i], *value = value_of(setting);
-		if (!value) {
-			log_warnx("found \"%s\", expected KEY=VALUE on one line", setting);
-			return NULL;
-		}
-		section = allocated(arena_printf(arena, "%s%.*s = %s\n", section,
-						 (int)key_length(setting), setting, value));
-	}
-	return allocated(arena_printf(arena, "%s%s", text, section));
+	for (size_t i = 0; section && i < site->usual.count; i++)
+		if (!is_given(site, site->usual.word[i]))
+			section = with_line(arena, section, site->usual.word[i]);
+	for (size_t i = 0; section && i < site->settings; i++)
+		if (!omits_usual(site, site->setting[i]))
+			section = with_line(arena, section, site->setting[i]);
+	return section ? allocated(arena_printf(arena, "%s%s", text, section)) : NULL;
 }
 
 static bool is_section_of(const struct line *line, const char *name)

@@ -11,8 +11,10 @@ struct new_site {
 	uint32_t user;		    /* a free one */
 	const char *const *setting; /* KEY=VALUE */
 	size_t settings;
+	struct words usual; /* KEY=VALUE, unless `setting` has the key. KEY= there only omits it */
 };
 
+bool site_edit_may_be_usual(const char *setting);
 /* `cluster` is what `text` says. Chooses `address`, `user` and `port`, unless the settings do. */
 const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,
 			  const struct new_site *site);

@@ -1,0 +1,41 @@
+"""The settings of a new cluster. Pure. The program's own defaults stay as they are, so that old files keep their meaning."""
+
+import collections
+import re
+import shlex
+
+import cluster_file
+
+# Only for a new cluster: the lease cannot change while it runs, and its sites keep their PHP.
+# The lease lets a data node pause for 2.4 s, and its disk for 18 s.
+OF_CLUSTER = {"lease": "6s", "php-version": "8.4"}
+OF_SITES = {"idle-stop": "15m", "ports": "by-user", "unknown-hosts": "refuse", "new-site": "quota=5G balance=sticky rewrite=front-controller"}
+
+
+def missing(top: str, settings: dict[str, str]) -> str:
+    """Lines for the settings that `top` lacks."""
+    return "".join(f"{key} = {value}\n" for key, value in settings.items() if value and not cluster_file.values(top, key))
+
+
+def new_site(top: str) -> dict[str, str]:
+    """The program reports a wrong word, with its line."""
+    words = re.findall(r'''(?:"[^"]*"|'[^']*'|[^\s,"'])+''', " ".join(cluster_file.values(cluster_file.joined(top), "new-site")))
+    return dict(cluster_file.pair(shlex.split(word + " ")[0]) for word in words)
+
+
+def added_to(text: str) -> str:
+    """An older cluster's file with the settings that it lacks. The sites that cannot rest keep running."""
+    def user(section: str) -> str:
+        return "".join(cluster_file.values(section, "user")).strip("\"'")
+
+    def adapted(section: str) -> str:
+        can_rest = user(section) and users[user(section)] == 1 and not cluster_file.values(section, "warm-up")
+        if not cluster_file.site_of(section) or can_rest or cluster_file.values(top + section, "idle-stop"):
+            return section
+        header, _, keys = section.partition("\n")
+        return f"{header}\nidle-stop = never\n{keys}"
+
+    top, *sections = cluster_file.sections(text)
+    users = collections.Counter(map(user, sections))
+    lines = missing(top, OF_SITES | {"ports": ""})  # sites that share a user would share a port, and `site add` finds a free one anyway
+    return f"{top.rstrip()}\n{lines}\n" + "".join(map(adapted, sections))
