@@ -20,6 +20,7 @@
  *   opener   opens each file handle that a maker sends, below the directory that comes next
  *   maker    makes and removes directories below the directory that comes next, and sends their
  *            handles to the opener at the address after that
+ *   flood    overwrites 16 MiB of the file that comes next, and waits for the disks
  *   halt     stops the kernel's locks, and tells their control process nothing
  *   read     reads the files that age.c has made, in the folders of the pattern that comes next
  *
@@ -421,6 +422,18 @@ static void halt_locks(void)
 	puts("halted");
 }
 
+static void flood(const char *path)
+{
+	static char content[16 << 20];
+	static int fd;
+
+	if (!fd)
+		fd = open(path, O_WRONLY | O_CREAT, 0600);
+	if (pwrite(fd, content, sizeof(content), 0) != sizeof(content) || fdatasync(fd) < 0)
+		die(path);
+	puts("written");
+}
+
 static glob_t folders;
 static atomic_size_t next_folder, files_read;
 
@@ -500,6 +513,8 @@ int main(int argc, char **argv)
 			opener(argv[2]);
 		else if (strcmp(argv[1], "maker") == 0 && argc > 3)
 			maker(argv[2], argv[3]);
+		else if (strcmp(argv[1], "flood") == 0 && argc > 2)
+			flood(argv[2]);
 		else if (strcmp(argv[1], "halt") == 0)
 			halt_locks();
 		else if (strcmp(argv[1], "read") == 0 && argc > 2)
