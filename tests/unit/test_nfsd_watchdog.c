@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "services/nfs/nfsd/stall.h"
+#include "services/storage/drbd/proc.h"
 #include "src/site/serving.h"
 
 #define LIMIT 20
@@ -116,7 +117,7 @@ static bool is_idle(const char *flags, const char *open)
 		 " 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate %s\n"
 		 "    ns:5 nr:6 dw:7 dr:8 al:1 bm:0 %s ep:1 wo:f oos:0\n",
 		 flags, open);
-	return stall_disk_is_idle(text);
+	return drbd_proc_is_idle(text);
 }
 
 static void the_disk_is_idle_only_if_drbd_says_so(void **state)
@@ -130,8 +131,8 @@ static void the_disk_is_idle_only_if_drbd_says_so(void **state)
 	assert_false(is_idle("C r-----", "lo:0 pe:0 ua:2 ap:0"));
 	assert_false(is_idle("C r-----", "lo:0 pe:0 ua:0 ap:2"));
 	assert_false(is_idle("C r-----", ""));
-	assert_false(stall_disk_is_idle("version: 8.4.11\n 0: cs:Unconfigured\n"));
-	assert_false(stall_disk_is_idle(""));
+	assert_false(drbd_proc_is_idle("version: 8.4.11\n 0: cs:Unconfigured\n"));
+	assert_false(drbd_proc_is_idle(""));
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, forget)

@@ -14,6 +14,7 @@
 
 #include "services/nfs/nfsd/feature.h"
 #include "services/nfs/nfsd/stall.h"
+#include "services/storage/drbd/proc.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/syntax/values.h"
@@ -34,7 +35,7 @@ static bool disk_is_idle(void)
 	char text[1024];
 
 	small_file_read(AT_FDCWD, "/proc/drbd", text, sizeof(text));
-	return stall_disk_is_idle(text);
+	return drbd_proc_is_idle(text);
 }
 
 /* In a deadlock between the two nodes, the reset of the first one frees the second. */

@@ -29,29 +29,6 @@ void stall_add_thread(struct stall_threads *threads, int pid, const char *status
 	};
 }
 
-bool stall_disk_is_running(const char *drbd)
-{
-	const char *device = strstr(drbd, "\n 0: cs:");
-	const char *end = device ? strchr(device + 1, '\n') : NULL;
-
-	if (!end)
-		return false;
-	/* The last word of that line begins with r (running) or s (suspended). */
-	const char *space = memrchr(device, ' ', (size_t)(end - device));
-	return space && space[1] == 'r';
-}
-
-bool stall_disk_is_idle(const char *drbd)
-{
-	/* Open requests: at the local disk, at the peer, from the peer, from the filesystem. */
-	static const char *const counters[] = {" lo:", " pe:", " ua:", " ap:"};
-
-	for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++)
-		if (number_after(drbd, counters[i]) != 0)
-			return false;
-	return stall_disk_is_running(drbd);
-}
-
 void stall_advance(struct stall_threads *now, const struct stall_threads *before, bool disk_idle)
 {
 	for (size_t i = 0; i < now->count; i++) {

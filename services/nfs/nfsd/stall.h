@@ -39,9 +39,6 @@ enum stall_verdict {
 
 /* Adds a kernel thread by its /proc/PID/status, if it is one of nfsd. */
 void stall_add_thread(struct stall_threads *threads, int pid, const char *status);
-/* By /proc/drbd. False also if the text does not say. */
-bool stall_disk_is_running(const char *drbd); /* writes are not suspended */
-bool stall_disk_is_idle(const char *drbd);
 /* Sets `samples` of the threads in `now`, from the sample before. */
 void stall_advance(struct stall_threads *now, const struct stall_threads *before, bool disk_idle);
 /* `limit` is a number of samples. */

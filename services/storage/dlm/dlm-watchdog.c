@@ -16,7 +16,7 @@
 #include "services/storage/dlm/kernel.h"
 #include "services/storage/dlm/recovery.h"
 #include "src/cli/view.h"
-#include "services/nfs/nfsd/stall.h"
+#include "services/storage/drbd/proc.h"
 #include "services/storage/ocfs2/sysfs.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
@@ -81,8 +81,8 @@ static void take_sample(struct watch *watch, const struct worker_context *contex
 
 	small_file_read(AT_FDCWD, "/proc/drbd", drbd, sizeof(drbd));
 	*sample = (struct recovery_sample){.mounted = access(OCFS2_SYSFS, F_OK) == 0,
-					   .disk_idle = stall_disk_is_idle(drbd),
-					   .suspended = !stall_disk_is_running(drbd)};
+					   .disk_idle = drbd_proc_is_idle(drbd),
+					   .suspended = !drbd_proc_is_running(drbd)};
 	kernel_lockspaces(note_lockspace, sample);
 	const uint64_t sleeps_before = watch->sleeps;
 	watch->sleeps = 0;
