@@ -14,6 +14,7 @@
 #include "services/operation/site/site_edit.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
+#include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
@@ -185,7 +186,8 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 
 	if (!cluster)
 		return NULL;
-	if (cluster->share_count > 1 && strcmp(cluster->share[0].name, name) == 0)
+	if (!web_settings(cluster)->refuses_unknown_hosts && cluster->share_count > 1 &&
+	    strcmp(cluster->share[0].name, name) == 0)
 		log_warnx("warning: %s becomes the first site, and gets the requests for unknown "
 			  "host names",
 			  cluster->share[1].host);
