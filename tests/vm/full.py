@@ -35,7 +35,7 @@ LONG_S = 4 * 3600
 NIGHT_S = 3 * 3600  # when the dumps start
 # The lease is that of `cluster create`.
 ENVIRONMENT = {**nodes.longer_timers(lease_s=6, hold_s=60), "DEMO_DATA_MEMORY": "1024", "DEMO_RESTIC": "yes"}
-READER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble read /data/*.example/old-*\nnice = 5\ncapabilities = dac_read_search\n"
+READER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble read /data/{}/old-*\nnice = 5\ncapabilities = dac_read_search\n"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,12 +44,14 @@ class Size:
     sites: int
     tables: int  # of each site but WordPress
     files: int
+    parts: tuple = ("*.example",)  # the sites that are read before one fault: all, or more than a node caches
 
     def site_names(self):
         return [*nodes.SHARES, *(f"s{number}.example" for number in range(3, self.sites))]
 
 
-EMPTY, TENTH, FULL = Size("empty", 3, 0, 0), Size("tenth", 11, 50, 30000), Size("full", 101, 50, 300000)
+EMPTY, TENTH = Size("empty", 3, 0, 0), Size("tenth", 11, 50, 30000)
+FULL = Size("full", 101, 50, 300000, ("a.*", "s[12]*", "s[34]*", "s[56]*", "[bsw][.o7-9]*"))
 
 
 def say(text):
@@ -71,7 +73,7 @@ def toggle_local(path):
 class Cluster(nodes.Cluster):
     def __init__(self, size, directory=os.path.join(nodes.BUILD, "vm-test-full")):
         super().__init__(directory)
-        self.size = size
+        self.size, self.files_read = size, {}
         self.repository = os.path.join(directory, "rest.socket")
         self.environment = {**ENVIRONMENT, "DEMO_SERVICES": f"{OUTSIDE}:8000={self.repository}"}
 
@@ -178,56 +180,49 @@ class Cluster(nodes.Cluster):
     def wait_tables(self, site):
         assert json.loads(self.wait_page(site, "/tables.php")) == [self.size.tables, sum(range(self.size.tables + 1))], site
 
-    def apply_with(self, lines):
+    def apply_with(self, lines, to_read="nothing"):
         """And with the service `reader` on the data nodes."""
         folder = pathlib.Path(self.directory, "applied")
         profile = pathlib.Path(TOP, "profiles/data.profile").read_text()
-        for name, text in {"cluster.conf": lines + self.cluster_file(), "services/reader.service": READER,
+        for name, text in {"cluster.conf": lines + self.cluster_file(), "services/reader.service": READER.format(to_read),
                            "profiles/data.profile": profile.replace("\nservices = ", "\nservices = reader ", 1)}.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text)
         self.demo("apply", str(folder), timeout=UP_S)
 
+    def fill_caches(self):
+        """Both data nodes read the next part of the files at once, so that each has locks that the other one masters."""
+        def counts(node):
+            return re.findall(r"read (\d+) files", self.do(node, "log", "reader", "--grep=files"))
+
+        def read(node):
+            wait_for("the reader", lambda: part in self.of_reader(node, "cmdline") and "sigtimedwait" in self.of_reader(node, "wchan"))
+            before = len(counts(node))
+            self.do(node, "kill", "reader", "USR1")
+            return int(wait_for(f"{node} reads", lambda: time.sleep(5) or counts(node)[before:], LONG_S)[0])
+
+        part = self.size.parts[len(self.files_read) % len(self.size.parts)]
+        self.apply_with("", part)
+        self.files_read[part], = set(at_once(*(lambda node=node: read(node) for node in of_role("data"))))
+        for node in of_role("data"):
+            limit = self.inodes(node, "max_cached_inodes")
+            assert self.files_read[part] >= min(self.size.files, limit)
+            wait_for(f"the limit of {node}", lambda: self.inodes(node) < limit + 1000)
+
     def of_reader(self, node, name):
         return self.read(node, f"/proc/{self.service(node, 'reader')['pid']}/{name}")
-
-    def start_reader(self, node):
-        wait_for("the reader", lambda: "sigtimedwait" in self.of_reader(node, "wchan"))
-        self.do(node, "kill", "reader", "USR1")
-
-    def read_all(self):
-        """Both data nodes at once, so that each has locks that the other one masters."""
-        def read(node):
-            self.start_reader(node)
-            found = wait_for(f"{node} reads", lambda: time.sleep(10) or re.search(r"read (\d+) files\n$", self.do(node, "log", "reader")), LONG_S)
-            return int(found[1])
-
-        self.apply_with("")
-        assert at_once(*(lambda node=node: read(node) for node in of_role("data"))) == [self.size.files] * 2
-
-    def fill_caches(self):
-        """After read_all(): both read again, until they hold as many locks as they ever do."""
-        def is_full(node):
-            reads = re.search(r"syscr: (\d+)", self.of_reader(node, "io"))  # not the inodes: a lack of memory also evicts some
-            return int(reads[1]) >= min(self.size.files, self.inodes(node, "max_cached_inodes"))
-
-        for node in of_role("data"):
-            self.start_reader(node)
-        wait_for("full caches", lambda: all(map(is_full, of_role("data"))) or time.sleep(2), LONG_S)
-        for node in of_role("data"):
-            self.do(node, "restart", "reader", timeout=UP_S)
 
     def inodes(self, node, which="cached_inodes"):
         return int(self.read(node, f"/sys/fs/ocfs2/drbd0/{which}"))
 
     @contextlib.contextmanager
-    def backups(self):
+    def backups(self, more=""):
         """A new repository, so the first backup of each site starts at once."""
         port = free_port()
         pathlib.Path(self.repository).unlink(missing_ok=True)
         lead(self.repository, port)
         with tempfile.TemporaryDirectory() as folder, peers.running(peers.rest_server(pathlib.Path(folder), f"127.0.0.1:{port}")):
-            self.apply_with(f"backup = rest:http://{OUTSIDE}:8000/{os.path.basename(folder)}\n")
+            self.apply_with(f"backup = rest:http://{OUTSIDE}:8000/{os.path.basename(folder)}\n{more}")
             try:
                 yield
             finally:

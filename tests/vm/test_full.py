@@ -5,7 +5,6 @@ Both data nodes had read 100,000 files, and one lost its power. The other one's 
 
 import contextlib
 import itertools
-import json
 import os
 import re
 import signal
@@ -23,7 +22,7 @@ from nodes import SHARES, UP_S, wait_for
 CHAOS_S = 20 * 60
 # The others copy or fill a whole disk, and have deadlines for one of 128 MiB.
 FAMILIES = sorted(set(faults.catalogue()) - {"disk", "full"})
-LARGEST = "a.example"
+ORDINARY = "b.example"
 
 
 @pytest.fixture(scope="module", params=os.environ.get("FULL_SIZES", "full").split())
@@ -66,20 +65,12 @@ def drain(node):
                         unnoticed=True)
 
 
-def test_both_data_nodes_read_every_file_and_keep_few_locks(aged, figure):
-    begun = time.monotonic()
-    aged.read_all()
-    figure("both nodes read all files, s", time.monotonic() - begun)
-    for node in faults.DATA:
-        wait_for(f"the limit of {node}", lambda: aged.inodes(node) < aged.inodes(node, "max_cached_inodes") + 1000)
-        kib = {name: int(value) for name, value in re.findall(r"(\w+):\s+(\d+)", aged.read(node, "/proc/meminfo"))}
-        figure(f"cached inodes of {node}", aged.inodes(node))
-        figure(f"memory of {node} that is not available, MiB", (kib["MemTotal"] - kib["MemAvailable"]) / 1024)
-
-
 @pytest.mark.parametrize("node", faults.DATA)
 def test_a_data_node_loses_power_and_rejoins(aged, figure, node):
     aged.fill_caches()
+    kib = {name: int(value) for name, value in re.findall(r"(\w+):\s+(\d+)", aged.read(node, "/proc/meminfo"))}
+    figure(f"cached inodes of {node}", aged.inodes(node))
+    figure(f"memory of {node} that is not available, MiB", (kib["MemTotal"] - kib["MemAvailable"]) / 1024)
     with clients(aged) as run:
         (takeover, _), (rejoin, seconds) = undergo(run, faults.power_cut(node))
     figure(f"power cut of {node}: longest wait, s", takeover)
@@ -127,20 +118,20 @@ def test_the_same_faults_hit_a_backup(aged):
             undergo(run, fault)
 
 
-def test_the_largest_site_is_saved(aged, figure):
-    def job(name):
-        return next(row for row in json.loads(aged.do("data2", "backup", "list", "--json", timeout=UP_S)) if row["site"] == name)
-
-    with aged.backups():
-        begun = time.monotonic()
-        wait_for("its backup", lambda: job(LARGEST)["last_good"] or time.sleep(10), LONG_S)
-        figure("first backup of the settings and a third of the files, s", time.monotonic() - begun)
-        assert job(LARGEST)["note"] == ""
+def test_a_site_is_saved(aged, figure):
+    """It has about as many files and tables in a tenth of the cluster as in all of it."""
+    with aged.backups("backup-memory = 1G\n"):  # so that no other job runs beside it
+        wait_for("the database at home", lambda: aged.service("data2", "backup")["why"].startswith("active") or time.sleep(1), UP_S)
+        for which in ("first", "second"):
+            begun = time.monotonic()
+            aged.do("data2", "backup", "now", ORDINARY, timeout=LONG_S)
+            figure(f"{which} backup of a site, s", time.monotonic() - begun)
 
 
 @pytest.mark.kernel_faults("stall")
 def test_chaos(aged):
     aged.fill_caches()
+    assert sum(aged.files_read.values()) == aged.size.files
     end = time.monotonic() + CHAOS_S
     with clients(aged) as run:
         for step in itertools.takewhile(lambda _: time.monotonic() < end, faults.schedule(1, FAMILIES)):
