@@ -7,6 +7,8 @@ boot-modules = virtio_scsi ahci nvme sd_mod
 # A machine whose supervisor hangs is reset by it. Longer than any stall that a busy host gives its machines; the fencing does not wait
 # for it (but for strict-reads).
 watchdog = 30s
+# The unmount gives back the locks of all cached files. It has a shorter deadline of its own, unless it makes progress.
+shutdown-timeout = 5m
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
 # Of several alarms the first service's is shown to the other nodes: name servers come last.

@@ -73,7 +73,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
 
 UP_SECONDS = 300
 APP_SECONDS = 1200  # some thousand files go into the share first
-POWER_OFF_SECONDS = 45
+POWER_OFF_SECONDS = 120  # an emulated data node with a full cache needs a minute to unmount
 SITE_SECONDS = 10  # for one answer of the site
 FIRST_PAGE_SECONDS = 90  # of an application, which is compiled for it: each further request would do that beside it, and all take longer
 PORT = 8080
