@@ -208,11 +208,14 @@ def test_a_jump_host_an_agent_and_a_hosts_own_sshd_work(cluster, tmp_path):
             agent.terminate()
 
 
-def test_status_names_what_production_lacks_and_one_command_adds_the_new_settings(cluster):
-    assert "still lacks  backups (key backup), a second admin (key operator-key), messages (key notify)\n" in cluster.run("status", code=None).stdout
+def test_a_node_knows_what_production_lacks_and_one_command_adds_the_new_settings(cluster):
+    def lacks():
+        return json.loads(cluster.run("site", "list", "--json").stdout)["lacks"]
+
+    assert lacks() == ["backups (key backup)", "a second admin (key operator-key)", "messages (key notify)"]
     more = f"operator-key = admin {cluster.public('stranger')}\nnotify = http://{OWN_ADDRESS}/\nidle-stop = never\n"
     cluster.run("apply", "-", "--yes", feed=more + cluster.config())
-    assert json.loads(cluster.run("status", "--json", code=None).stdout)["lacks"] == ["backups (key backup)"]
+    assert lacks() == ["backups (key backup)"]
     assert "--yes applies it" in cluster.run("cluster", "defaults", code=1).stderr
     assert "+ unknown-hosts = refuse" in cluster.run("cluster", "defaults", "--yes").stdout
     assert "nothing is different" in cluster.run("cluster", "defaults").stdout

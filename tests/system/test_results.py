@@ -13,8 +13,8 @@ import results  # noqa: E402
 
 A, B, PAGE = "tests/system/test_a.py", "tests/system/test_b.py", "tests/system/test_page.py"
 FILES = {A: "import middle\ndef test_one(): pass\ndef test_two(): pass\n", B: "def test_one(): pass\n",
-         PAGE: 'def test_one(): open("docs/page.md")\n', "tests/system/middle.py": "import deep\n", "tests/system/deep.py": "",
-         "docs/page.md": "", "src/main.c": "", "src/README.md": "", "tests/vm/site/a.php": "", ".gitignore": "build\n__pycache__\n"}
+         PAGE: 'def test_one(): open("docs/README.md")\n', "tests/system/middle.py": "import deep\n", "tests/system/deep.py": "",
+         "docs/README.md": "", "src/main.c": "", "src/README.md": "", "tests/vm/site/a.php": "", ".gitignore": "build\n__pycache__\n"}
 
 
 class Project:
@@ -49,7 +49,7 @@ def project(tmp_path):
 
 def test_a_change_makes_stale_only_what_depends_on_it(project, monkeypatch):
     assert project.run("-n", "2") == "green green green"
-    for name, expected in {"tests/system/deep.py": "stale green green", B: "green stale green", "docs/page.md": "green green stale",
+    for name, expected in {"tests/system/deep.py": "stale green green", B: "green stale green", "docs/README.md": "green green stale",
                            "src/README.md": "green green stale", "src/main.c": "stale stale stale",
                            "tests/vm/site/a.php": "stale stale stale"}.items():
         project.append(name, "\n")

@@ -62,7 +62,7 @@ def hosting(tmp_path_factory):
 
 def test_the_smallest_cluster_in_which_all_sites_rest_serves_wordpress(hosting):
     folder = hosting.cloud.folder
-    lines = ["cluster = hosting", f"site = {SITE}", "idle-stop = 15m", "ports = by-user", hosting.operator_key,
+    lines = ["cluster = hosting", f"site = {SITE}", hosting.operator_key,
              *(f"{role} = {one.address} {other.address}" for role, (one, other) in hosting.servers.items())]
     (folder / "hosting.conf").write_text("\n".join(lines))
     hosting.cloud.supervisor(*CREATE, "--yes")
@@ -73,6 +73,16 @@ def test_the_smallest_cluster_in_which_all_sites_rest_serves_wordpress(hosting):
     wait_for("WordPress' installer", lambda: "<form" in hosting.page("/wp-admin/install.php")[1] or time.sleep(1), BOOT_S)
     recipe.application.install(hosting.wordpress.installer, 80, SITE, SECRET, hosting.address)
     hosting.shows_the_blog()
+
+
+def test_it_has_the_defaults_of_a_new_cluster(hosting):
+    assert "still lacks  backups (key backup), a second admin" in hosting.do("status", code=None).stdout
+    assert get(hosting.address, "/", site="unknown.example")[0] == 404
+    (hosting.cloud.folder / "shop").mkdir()
+    (hosting.cloud.folder / "shop/index.php").write_text("<?php echo 'shop';")
+    assert hosting.do("site", "add", "shop.example", "--yes").stderr == ""
+    hosting.do("fill", "shop.example", "shop")
+    wait_for("the front controller", lambda: get(hosting.address, "/cart", site="shop.example") == (200, "shop") or time.sleep(1), BOOT_S)
 
 
 def test_it_does_so_after_both_php_nodes_have_rebooted(hosting):
