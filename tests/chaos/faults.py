@@ -198,7 +198,7 @@ def give_up(cluster, wrong):
     right = other_data(wrong)
     cut_power(cluster, *WEB)  # nobody is promised what is given up
     cluster.demo("stop", right)
-    says(cluster, wrong, "nothing waits here")
+    wait_for(f"{wrong} goes on alone", lambda: f"goes on without {right}" in cluster.do(wrong, "fence"), HEAL_S)
     cut_power(cluster, wrong)
     power_on(cluster, right)
     says(cluster, right, f"fence confirm {wrong}")
