@@ -57,7 +57,8 @@ def manage_clusters(command: Command) -> int:
         case ["list"]:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
-    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, "
+                     "`cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 
 def refuse_extras(command: Command, arguments: int, *options: str) -> None:
