@@ -46,7 +46,7 @@ class Cluster(lease_cluster.LeaseCluster):
     """Data nodes with the files of the old server. There is no lock manager: the lease waits for the server's end."""
     settings = ""
 
-    def __init__(self, *nodes, folder="services/database"):
+    def __init__(self, *nodes, folder="services/sites/database"):
         super().__init__({**dict.fromkeys(nodes, "data"), "php1": "php"}, {"db": ("data", "data1")}, voters=["php1"],
                          options="database = db", secrets=f"database-key = {keygen()['secret-key']}\n")
         self.folder = pathlib.Path(TOP, folder)

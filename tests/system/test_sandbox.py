@@ -383,7 +383,10 @@ def test_killed_and_recycled_workers_refuse_nobody():
         s.wait_state("lighttpd", "ready")
         s.wait_state("php-cgi@a.example", "ready")
         for _ in range(3):
+            session = str(s.status("php-cgi@a.example")["pid"])
             s.ctl("kill", "php-cgi@a.example", "KILL")
+            # A killed worker that has not run yet still accepts a connection: accept(2) looks at its queue before its signals.
+            wait_for("their end", lambda: not subprocess.run(["pgrep", "-s", session, "-r", "RSD"], capture_output=True, check=False).stdout)
             assert s.get("/x.php") == (200, "page")
         for worker in s.workers("php-cgi@a.example"):
             os.kill(worker, signal.SIGKILL)
