@@ -38,6 +38,22 @@ static size_t without_comments(char *text, size_t size)
 	return kept;
 }
 
+/* The name of a feature's file omits the group. */
+static FILE *open_source(const char *name)
+{
+	char pattern[256];
+	glob_t found;
+
+	if (strncmp(name, "services/", 9) != 0)
+		return fopen(name, "r");
+	snprintf(pattern, sizeof(pattern), "services/*/%s", name + 9);
+	assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+	assert_int_equal(found.gl_pathc, 1);
+	FILE *stream = fopen(found.gl_pathv[0], "r");
+	globfree(&found);
+	return stream;
+}
+
 static void same_bytes_as_on_disk(void **state)
 {
 	static char text[1 << 20];
@@ -45,7 +61,7 @@ static void same_bytes_as_on_disk(void **state)
 	(void)state;
 	for (size_t i = 0; i < embedded_file_count; i++) {
 		const struct embedded_file *file = &embedded_files[i];
-		FILE *stream = fopen(file->name, "r");
+		FILE *stream = open_source(file->name);
 
 		assert_non_null(stream);
 		size_t size = without_comments(text, fread(text, 1, sizeof(text), stream));
@@ -61,8 +77,8 @@ static void none_is_missing(void **state)
 	glob_t found;
 
 	(void)state;
-	glob("services/*/*.service", 0, NULL, &found);
-	glob("services/*/*.in", GLOB_APPEND, NULL, &found);
+	glob("services/*/*/*.service", 0, NULL, &found);
+	glob("services/*/*/*.in", GLOB_APPEND, NULL, &found);
 	glob("profiles/*.profile", GLOB_APPEND, NULL, &found);
 	glob("image/php/*", GLOB_APPEND, NULL, &found);
 	assert_int_equal(found.gl_pathc, embedded_file_count);
