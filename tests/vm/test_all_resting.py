@@ -1,4 +1,4 @@
-"""A cluster that was created as docs/sites/resting.md says ran no PHP page. No site was awake at boot, so the lock-down dropped a capability that
+"""A created cluster in which all sites could rest ran no PHP page. No site was awake at boot, so the lock-down dropped a capability that
 the mount of a site needs. The tests are one story, in order.
 """
 
