@@ -11,6 +11,7 @@
 #define SHOWS_QUICK   20
 #define SHOWS_SLOWER  10
 #define STATES_A_STEP 8
+#define LOSSY_TURNS   3u /* the peer may notice the lost link later */
 
 /* --- actions */
 
@@ -191,6 +192,12 @@ static void win(struct fence_stepping *s)
 	cut_link(s);
 }
 
+/* Rule 8. */
+static uint32_t courtesy_of(const struct fence_stepping *s)
+{
+	return (s->f->side + (s->lossy ? LOSSY_TURNS : 0)) * s->f->timers.courtesy_ms;
+}
+
 static void begin_campaign(struct fence_stepping *s)
 {
 	struct fence *f = s->f;
@@ -199,9 +206,7 @@ static void begin_campaign(struct fence_stepping *s)
 	f->defeated = false;
 	f->asked = f->confirmed = false;
 	f->kept.forced = 0;
-	f->ask_due_ms = s->now;
-	if (f->side == 1 && !alone)
-		f->ask_due_ms += f->timers.courtesy_ms;
+	f->ask_due_ms = s->now + (alone ? 0 : courtesy_of(s));
 	if (!fence_has_signed(f)) /* its time is over: the next proposal has another number */
 		memset(&f->kept.proposed, 0, sizeof(f->kept.proposed));
 	fence_set_state(s, FENCE_CAMPAIGN);
@@ -434,7 +439,7 @@ static void follow_campaign(struct fence_stepping *s)
 		order_link(s, FENCE_CONNECT, 0);
 		f->asked = false;
 		f->votes = 0;
-		f->ask_due_ms = s->now + (1u + f->side) * f->timers.courtesy_ms;
+		f->ask_due_ms = s->now + f->timers.courtesy_ms + courtesy_of(s);
 	}
 }
 
@@ -829,7 +834,8 @@ static void keep_first(struct fence_actions *actions)
 void fence_step(struct fence *fence, const struct fence_event *event, uint64_t now_ms,
 		struct fence_actions *actions)
 {
-	struct fence_stepping step = {.f = fence, .actions = actions, .now = now_ms};
+	struct fence_stepping step = {
+		.f = fence, .actions = actions, .now = now_ms, .lossy = event->lossy};
 	struct fence_kept before;
 	memcpy(&before, &fence->kept, sizeof(before));
 	actions->count = 0;

@@ -35,7 +35,8 @@
  *     has given up the certificate. An operator's word, and nothing else, is enough for a disk that
  *     is behind, too: what the peer wrote since is given up with it.
  *  8. The node that is not preferred waits courtesy_ms before it asks, unless the peer is dead for
- *     the gossip. That is no part of safety.
+ *     the gossip. A node that loses packets of most voters waits three times as long on top of
+ *     that, so that the one with the better network goes on. That is no part of safety.
  *  9. Who has promised e+1 to a peer of the same two lives, and has not heard of the commit, may
  *     ask for e+1 all the same, but tentatively (`base` = e): a voter refuses that if it voted for
  *     the peer at e or later, and having agreed it votes for nobody at e.
@@ -242,6 +243,7 @@ struct fence_event {
 	uint32_t word; /* seconds since 1970 */
 	bool alive;
 	bool quorum; /* MEMBER: a majority of the voters is alive, this node included */
+	bool lossy;  /* any type: this node has lately lost packets of most other voters */
 	const struct fence_message *message;
 };
 

@@ -13,6 +13,7 @@ struct fence_stepping {
 	struct fence *f;
 	struct fence_actions *actions;
 	uint64_t now;
+	bool lossy; /* the event's */
 };
 
 static inline bool fence_same_lives(const struct fence_certificate *a,

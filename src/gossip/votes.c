@@ -154,6 +154,21 @@ static void lease_by_fence(uint64_t now)
 		lease_do(&event, now);
 }
 
+/* Loss from one voter may be that voter's fault. Loss from most of them is this node's. */
+static bool is_lossy(void)
+{
+	size_t others = 0, lossy = 0;
+
+	for (size_t i = 0; i < votes.made_of.voter_count; i++) {
+		const uint16_t voter = votes.made_of.voter[i];
+		if (voter == process.now->setup.self)
+			continue;
+		others++;
+		lossy += way_loss_permille(&process.now->peer[voter].way) > 0;
+	}
+	return 2 * lossy > others;
+}
+
 static void fence_do(const struct fence_event *event, uint64_t now)
 {
 	static struct fence_actions actions;
@@ -161,6 +176,7 @@ static void fence_do(const struct fence_event *event, uint64_t now)
 
 	/* What follows from that it was kept, may be to be kept, too; not for ever. */
 	for (unsigned rounds = 0; votes.ready && rounds < 8; rounds++) {
+		next.lossy = is_lossy();
 		fence_step(&votes.fence, &next, step_ms(now), &actions);
 		const bool kept = fence_show(&actions);
 		for (size_t i = 0; i < actions.count; i++) {

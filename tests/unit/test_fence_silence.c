@@ -273,9 +273,32 @@ static void two_that_yield_at_once_leave_it_to_the_preferred_one(void **state)
 	assert_int_equal(f.kept.state, FENCE_CAMPAIGN);
 }
 
+/* The first data node lost a fifth of its frames and won the vote, and the healthy one was reset. */
+static void a_node_that_loses_packets_lets_its_peer_ask_first(void **state)
+{
+	(void)state;
+	struct fence f;
+	struct fence_event link_lost = {.type = FENCE_FACTS, .facts = unlinked, .lossy = true};
+
+	link_lost.facts.known = link_lost.facts.consistent = true;
+	for (int peer_dies = 0; peer_dies < 2; peer_dies++) {
+		pair(&f);
+		link_lost.facts.order = f.kept.order;
+		fence_step(&f, &link_lost, 1000, &out);
+		assert_int_equal(f.kept.state, FENCE_CAMPAIGN);
+		assert_null(sent(2, FENCE_ASK));
+		fence_step(&f, &time_passes, 1899, &out);
+		assert_null(sent(2, FENCE_ASK));
+		fence_step(&f, peer_dies ? &peer_gone : &time_passes, peer_dies ? 1899 : 1900,
+			   &out);
+		assert_non_null(sent(2, FENCE_ASK));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_node_that_loses_packets_lets_its_peer_ask_first),
 		cmocka_unit_test(a_disk_that_hangs_gives_way),
 		cmocka_unit_test(who_gives_way_lets_its_leases_run_out),
 		cmocka_unit_test(who_gives_way_has_a_moment_to_let_its_leases_go),
