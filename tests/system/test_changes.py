@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 
@@ -72,6 +73,7 @@ def shares(tmp_path_factory):
         with socket.socket() as attempt:
             return attempt.connect_ex((HERE, PORT)) == 0
     wait_for("it listens", listens)
+    (where / "pid").write_text(str(worker.pid))
     yield shares
     worker.terminate()
     worker.wait()
@@ -124,6 +126,23 @@ def test_who_takes_nothing_has_to_begin_anew_and_others_do_not_wait_for_him(shar
         while more := stuck.connection.recv(1 << 20):
             total += len(more)
     assert total < 230 * len(names)
+
+
+def test_changes_that_nobody_reads_do_not_fill_the_memory_and_their_loss_is_told(shares):
+    """The service waited for a lock while a site wrote, and the kernel's queue had no limit."""
+    php = Php(1005)
+    php.hears("")
+    worker = int((shares.parent / "pid").read_text())
+    os.kill(worker, signal.SIGSTOP)
+    try:
+        for number in range(int(pathlib.Path("/proc/sys/fs/fanotify/max_queued_events").read_text()) + 2000):
+            (shares / f"b.example/{number}").touch()
+        (shares / "a.example/last").write_text("1")
+    finally:
+        os.kill(worker, signal.SIGCONT)
+    with pytest.raises(AssertionError, match="the end"):
+        php.hears("a.example/last")
+    assert Php(1006).hears("") == []
 
 
 def test_a_path_that_is_too_long_stops_nothing(shares):

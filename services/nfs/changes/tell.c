@@ -136,6 +136,16 @@ static void take(struct teller *t, const struct fanotify_event_metadata *event)
 	}
 }
 
+/* The kernel's queue has overflowed. A php node that must connect again forgets what it knows. */
+static void report_gap(struct teller *t)
+{
+	log_warnx("too many changes at once: the php nodes revalidate all files");
+	t->backlog_until_ms = 0;
+	for (size_t i = 0; i < CLIENTS_MAX; i++)
+		if (t->client[i] >= 0)
+			drop(&t->client[i]);
+}
+
 /* Returns whether there was so much that more may be left. */
 static bool read_events(struct teller *t)
 {
@@ -152,6 +162,8 @@ static bool read_events(struct teller *t)
 		if (event->vers != FANOTIFY_METADATA_VERSION)
 			fatalx("the kernel tells of changes in form %u, expected %u", event->vers,
 			       FANOTIFY_METADATA_VERSION);
+		if (event->mask & FAN_Q_OVERFLOW)
+			report_gap(t);
 		take(t, event);
 	}
 	return much;
@@ -159,10 +171,9 @@ static bool read_events(struct teller *t)
 
 static void watch(struct teller *t)
 {
-	t->events = (int)syscall(SYS_fanotify_init,
-				 FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_UNLIMITED_QUEUE |
-					 FAN_CLOEXEC | FAN_NONBLOCK,
-				 O_RDONLY);
+	t->events = (int)syscall(
+		SYS_fanotify_init,
+		FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
 	if (t->events < 0 ||
 	    syscall(SYS_fanotify_mark, t->events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM,
 		    (uint64_t)(OF_NAMES | OF_FILES | FAN_ONDIR), AT_FDCWD, t->directory) < 0)
