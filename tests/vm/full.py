@@ -107,14 +107,19 @@ class Cluster(nodes.Cluster):
     # --- making it
 
     def kept(self):
-        folder = KEPT / self.size.name
+        empty = Cluster(EMPTY, self.directory)
+        folder = empty.keep(EMPTY.name, None, empty.install)
+        if self.size == EMPTY:
+            return folder
+        return self.keep(self.size.name, self.keep("aged", folder, lambda: self.offline("age:97")), self.grow)
+
+    def keep(self, name, origin, make):
+        folder = KEPT / name
         if not folder.exists():
-            empty = self.size != EMPTY and Cluster(EMPTY, self.directory).kept()
             self.reset()
-            if empty:
-                self.grow_from(empty)
-            else:
-                self.install()
+            if origin:
+                copy_state(origin, self.state.path)
+            make()
             copy_state(self.state.path, f"{folder}.new")
             os.rename(f"{folder}.new", folder)
         return folder
@@ -128,9 +133,7 @@ class Cluster(nodes.Cluster):
             with open(os.path.join(self.state.cluster, f"{node}.conf"), "a", encoding="ascii") as file:
                 file.write(peers.SECRETS)
 
-    def grow_from(self, empty):
-        copy_state(empty, self.state.path)
-        self.offline("age:97")
+    def grow(self):
         self.boot()
         self.wait_seeds(self.size.sites)
         self.demo("down", timeout=UP_S)
