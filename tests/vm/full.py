@@ -36,6 +36,7 @@ NIGHT_S = 3 * 3600  # when the dumps start
 # The lease is that of `cluster create`.
 ENVIRONMENT = {**nodes.longer_timers(lease_s=6, hold_s=60), "DEMO_DATA_MEMORY": "1024", "DEMO_RESTIC": "yes"}
 READER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble read /data/{}/old-*\nnice = 5\ncapabilities = dac_read_search\n"
+CUTTER = "kind = daemon\nstart = /usr/share/supervisor/site/trouble cut /data/b.example/cut-at\ncapabilities = all\n"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -71,7 +72,7 @@ def toggle_local(path):
 
 
 class Cluster(nodes.Cluster):
-    def __init__(self, size, directory=os.path.join(nodes.BUILD, "vm-test-full")):
+    def __init__(self, size, directory):
         super().__init__(directory)
         self.size, self.files_read = size, {}
         self.repository = os.path.join(directory, "rest.socket")
@@ -184,11 +185,12 @@ class Cluster(nodes.Cluster):
         assert json.loads(self.wait_page(site, "/tables.php")) == [self.size.tables, sum(range(self.size.tables + 1))], site
 
     def apply_with(self, lines, to_read="nothing"):
-        """And with the service `reader` on the data nodes."""
+        """And with the services `reader` and `cutter` on the data nodes."""
         folder = pathlib.Path(self.directory, "applied")
         profile = pathlib.Path(TOP, "profiles/data.profile").read_text()
         for name, text in {"cluster.conf": lines + self.cluster_file(), "services/reader.service": READER.format(to_read),
-                           "profiles/data.profile": profile.replace("\nservices = ", "\nservices = reader ", 1)}.items():
+                           "services/cutter.service": CUTTER,
+                           "profiles/data.profile": profile.replace("\nservices = ", "\nservices = reader cutter ", 1)}.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text)
         self.demo("apply", str(folder), timeout=UP_S)
@@ -242,8 +244,9 @@ class Cluster(nodes.Cluster):
 
 
 @contextlib.contextmanager
-def own_machines(size):
-    cluster = Cluster(size)
+def own_machines(size, name="full", **environment):
+    cluster = Cluster(size, os.path.join(nodes.BUILD, f"vm-test-{name}"))
+    cluster.environment |= environment
     os.makedirs(cluster.directory, exist_ok=True)
     cluster.make_site()
     try:

@@ -22,6 +22,8 @@
  *            handles to the opener at the address after that
  *   flood    overwrites 16 MiB of the file that comes next, and waits for the disks
  *   halt     stops the kernel's locks, and tells their control process nothing
+ *   cut      resets the machine, with no flush, as soon as a path matches the pattern that is in
+ *            the file that comes next
  *   read     reads the files that age.c has made, in the folders of the pattern that comes next
  *
  * Without arguments it is an emergency shell: the first one of a boot exits with 0, the next
@@ -434,6 +436,22 @@ static void flood(const char *path)
 	puts("written");
 }
 
+static void cut_power_at(const char *path)
+{
+	const struct sched_param first = {.sched_priority = 1};
+	char pattern[256] = "";
+	const int fd = open(path, O_RDONLY);
+	glob_t found;
+
+	must(fd >= 0 && read(fd, pattern, sizeof(pattern) - 1) > 0, path);
+	must(syscall(SYS_sched_setscheduler, 0, SCHED_FIFO, &first) == 0, "real-time priority");
+	must(glob(pattern, 0, NULL, &found) == GLOB_NOMATCH, "it is there already");
+	printf("waiting for %s\n", pattern);
+	while (glob(pattern, 0, NULL, &found) != 0)
+		usleep(10000);
+	put("/proc/sysrq-trigger", "b");
+}
+
 static glob_t folders;
 static atomic_size_t next_folder, files_read;
 
@@ -517,6 +535,8 @@ int main(int argc, char **argv)
 			flood(argv[2]);
 		else if (strcmp(argv[1], "halt") == 0)
 			halt_locks();
+		else if (strcmp(argv[1], "cut") == 0 && argc > 2)
+			cut_power_at(argv[2]);
 		else if (strcmp(argv[1], "read") == 0 && argc > 2)
 			read_files(argv[2]);
 	}
