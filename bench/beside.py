@@ -1,4 +1,4 @@
-"""The cases of failover.py on two clusters that take turns. ./build.sh bench beside --commit COMMIT | --tunnel
+"""The cases of failover.py on two clusters that take turns. ./build.sh bench beside --commit COMMIT | --plain
 
 A shared host's speed changes within minutes, so two runs cannot be compared. Here each fault follows the same fault in the other cluster.
 QEMU stops the waiting cluster, and its clocks.
@@ -14,7 +14,6 @@ from typing import Any
 
 import failover
 import nodes
-import tunnel
 
 sys.path.append(os.path.join(nodes.TOP, "tests", "chaos"))
 import upgrade  # type: ignore[import]  # noqa: E402
@@ -24,10 +23,10 @@ def tell_qemu(bench: Any, command: str) -> None:
     nodes.at_once(*(functools.partial(machine.qmp, command) for machine in bench.machines.values()))
 
 
-def new_bench(kind: Any, name: str) -> Any:
+def new_bench(kind: Any, name: str, plain: bool) -> Any:
     directory = os.path.join(nodes.BUILD, "bench-beside", name)
     os.makedirs(directory, exist_ok=True)
-    options = argparse.Namespace(directory=directory, timeline=False, packets=False)
+    options = argparse.Namespace(directory=directory, plain=plain, timeline=False, packets=False)
     return kind(options, failover.Results(os.path.join(directory, "results.json"), resume=False))
 
 
@@ -64,21 +63,19 @@ def take_turns(benches: list[Any], cases: list[str], count: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="build.sh bench beside", description="Failover of two clusters that take turns.")
     what = parser.add_mutually_exclusive_group(required=True)
-    what.add_argument("--commit", help="compare this checkout with that commit")
-    what.add_argument("--tunnel", action="store_true", help="compare the tunnel with the plain network")
+    what.add_argument("--commit", help="compare plain clusters of this checkout and of that commit")
+    what.add_argument("--plain", action="store_true", help="compare the settings of `cluster create` with those of a plain cluster")
     parser.add_argument("--count", type=int, default=10, metavar="N", help="pairs of each case (10)")
     parser.add_argument("--case", default="page,web,web-moved,php,data,data-moved", metavar="CASE,…", help="of `bench failover`")
     options = parser.parse_args()
-    cases, kinds = options.case.split(","), [failover.Bench, *[failover.Database] * (not options.tunnel)]
+    cases, kinds = options.case.split(","), [failover.Bench, failover.Database]
     if not (kind := next((kind for kind in kinds if set(cases) <= set(kind.CASES)), None)):
         parser.error(f"--case: found {options.case}, expected some of " + " or of ".join(",".join(kind.CASES) for kind in kinds))
-    base, other = new_bench(kind, "base"), new_bench(kind, "compared")
-    if options.tunnel:
-        other.cluster = tunnel.Cluster(other.options.directory)
-    elif commit := upgrade.commit_of(options.commit):
+    base, other = new_bench(kind, "base", plain=True), new_bench(kind, "compared", plain=not options.plain)
+    if options.commit:
+        if not (commit := upgrade.commit_of(options.commit)):
+            parser.error(f"--commit: found {options.commit}, expected a commit, a tag or a branch of this checkout")
         base.cluster = upgrade.Cluster(base.options.directory, commit)
-    else:
-        parser.error(f"--commit: found {options.commit}, expected a commit, a tag or a branch of this checkout")
     try:
         take_turns([base, other], cases, options.count)
     finally:

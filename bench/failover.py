@@ -262,10 +262,11 @@ class Timeline:
 
 class Bench:
     longest_s = LONGEST_S
+    needs_plain = False
 
     def __init__(self, options, results):
         self.options, self.results = options, results
-        self.cluster = nodes.Cluster(options.directory)
+        self.cluster = nodes.Cluster(options.directory, options.plain or self.needs_plain)
         self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None).machines
         self.deaths, self.clients = [], []
 
@@ -474,6 +475,8 @@ class Bench:
 class Vrrp(Bench):
     """The web address by keepalived, all else as it is."""
 
+    needs_plain = True
+
     def up(self):
         vrrp.bake(self.cluster, self.options.directory)
         self.cluster.up("--images", vrrp.images(self.options.directory))
@@ -536,6 +539,7 @@ class Cold(Bench):
     """The second web node is switched off; the host, a member of the cluster, switches it on."""
 
     longest_s = 90
+    needs_plain = True
 
     def __init__(self, options, results):
         super().__init__(options, results)
@@ -713,6 +717,7 @@ def main():
     parser.add_argument("--minutes", type=float, default=24 * 60, metavar="M", help="begin no run after so long")
     parser.add_argument("--resume", action="store_true", help="add to the results that are there")
     parser.add_argument("--table", action="store_true", help="measure nothing, print what is there")
+    parser.add_argument("--plain", action="store_true", help="as `demo --plain`; keepalived and the cold spare are always so")
     parser.add_argument("--timeline", action="store_true", help="of each run, what happened on which machine when")
     parser.add_argument("--packets", action="store_true", help="of each run, what each machine sent and received")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "bench-failover"), metavar="DIR",

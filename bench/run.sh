@@ -15,7 +15,7 @@
 #   failover  what visitors see when a machine dies, or something is moved, in the six machines, with our
 #           leases and with keepalived (half an hour for 20 of each; only when asked for; options behind it
 #           are its own: `bench failover --minutes 10 --resume`, `--count N`, `--case web,data`)
-#   beside  the same on two clusters that take turns: `--commit COMMIT` or `--tunnel` (half an hour; only
+#   beside  the same on two clusters that take turns: `--commit COMMIT` or `--plain` (half an hour; only
 #           when asked for)
 #   keepalived  a service address beside Debian's keepalived, in network namespaces (some 15 minutes; root;
 #           only when asked for)

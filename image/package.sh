@@ -59,7 +59,7 @@ Section: admin
 Priority: optional
 EOF
 		[ "$ARCHITECTURE" != amd64 ] || cat <<EOF
-Depends: libc6 (>= 2.34), libglib2.0-0, libslirp0, openssh-client, python3
+Depends: libc6 (>= 2.34), libglib2.0-0, libslirp0, openssh-client, openssl, python3
 Recommends: qemu-system-x86
 EOF
 		[ "$ARCHITECTURE" = amd64 ] || echo 'Recommends: openssh-client, python3'

@@ -5,6 +5,7 @@ import dataclasses
 import hashlib
 import io
 import os
+import pathlib
 import re
 import secrets
 import shutil
@@ -14,6 +15,7 @@ import tempfile
 
 import application
 import host
+import production
 from access import Access
 from application import Share
 from baking import php
@@ -30,7 +32,8 @@ NETWORK = "10.77.0"
 ADDRESS6 = "fd00:10:77::100"  # of the web address, as it is at home on this network
 WEB_ADDRESS = f"{NETWORK}.100"
 HOST_ADDRESS = f"{NETWORK}.254/24"
-FAILBACK = os.environ.get("DEMO_FAILBACK", "5s")  # back home soon: people play with this
+FAILBACK = os.environ.get("DEMO_FAILBACK")
+PLAIN_FAILBACK = "5s"  # back home soon: people play with this
 HOLD = os.environ.get("DEMO_HOLD")  # how long a service may be away before its address moves
 PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
@@ -71,15 +74,19 @@ def wants_database(sites):
     return any(DATABASE in share.lines for share in sites)
 
 
-def cluster_file(keys, sites, php_version=None, top=()):
-    """The text of cluster.conf; keys: node name -> public key, the host's as well if it is a member."""
+def cluster_file(keys, sites, php_version=None, top=(), tunnel=None):
+    """The text of cluster.conf; keys: node name -> public key, the host's as well if it is a member. `tunnel`: node name -> its lines for
+    the tunnel. Without it the cluster is a plain one."""
+    network = production.NETWORK if tunnel else NETWORK
     lines = ["cluster = demo", f"voters = {' '.join(VOTERS)}"]
     lines += ["strict-reads = yes"] if STRICT_READS else []
     lines += ["database = db"] if wants_database(sites) else []
     lines += [f"php-version = {php_version}"] if php_version and "php-version" not in OPTIONS else []
     lines += [*top, *OPTIONS.splitlines()]
+    lines = production.top_lines(lines) if tunnel else lines
     for name, (role, number) in NODES.items():
-        lines += ["", f"[node {name}]", f"role = {role}", f"address = {NETWORK}.{number}/24", f"key = {keys[name]}"]
+        lines += ["", f"[node {name}]", f"role = {role}", f"address = {network}.{number}/24", f"key = {keys[name]}"]
+        lines += tunnel[name] if tunnel else []
         if role == "data":
             lines.append("disk = serial:data")
         if role == "php":
@@ -89,14 +96,16 @@ def cluster_file(keys, sites, php_version=None, top=()):
     addresses = [("web", 100, "web", "web1"), ("nfs-a", 101, "data", "data1"), ("nfs-b", 102, "data", "data2")]
     addresses += [("db", 103, "data", "data2")] if wants_database(sites) else []
     for name, number, role, prefer in addresses:
-        lines += ["", f"[address {name}]", f"address = {NETWORK}.{number}/24", f"role = {role}", f"prefer = {prefer}",
-                  f"failback = {FAILBACK}"]
+        lines += ["", f"[address {name}]", f"address = {NETWORK if role == 'web' else network}.{number}/24", f"role = {role}",
+                  f"prefer = {prefer}", f"failback = {FAILBACK or (production.FAILBACK if tunnel else PLAIN_FAILBACK)}"]
         lines += [f"hold = {HOLD}"] if HOLD else []
-        if role == "web":
+        if role == "web" and not tunnel:
             lines.append(f"address6 = {ADDRESS6}/64")
     for index, share in enumerate(sites):
         lines += ["", f"[share {share.name}]", f"address = {'nfs-b' if index % 2 else 'nfs-a'}",
-                  f"seed = {SITE_IN_IMAGE}/{share.name}", f"user = {USER + index}", f"port = {PORT + index}", *share.lines]
+                  f"seed = {SITE_IN_IMAGE}/{share.name}", f"user = {USER + index}", f"port = {PORT + index}",
+                  *(production.site_lines(share.lines) if tunnel else share.lines)]
+        lines += [production.HOST_NAMES] if tunnel and index == 0 else []
     return "\n".join(lines) + "\n"
 
 
@@ -110,10 +119,16 @@ def small_sites(first: int, count: int, database: bool = False) -> str:
 class Cluster:
     """Everything that `up` needs, made when it is missing."""
 
-    def __init__(self, state, build, site, images, cold_spare=False, app=None, database=False, count=0):
+    def __init__(self, state, build, site, images, cold_spare=False, app=None, database=False, count=0, plain=False):
         """`site`: a directory of shares; `app`: an application, one more share. Without any of them: the demo's own site.
-        `database`: each share has one. `count`: small sites are added up to so many."""
+        `database`: each share has one. `count`: small sites are added up to so many. `plain`: a new cluster does not get the settings of
+        production.py."""
         self.state, self.build = state, build
+        # The host cannot join the tunnel, and images without a disk have none.
+        wants_plain = plain or cold_spare or bool(images and not os.path.exists(os.path.join(images, "web", "image.json")))
+        earlier = self._earlier_file()
+        self.plain = wants_plain if earlier is None else "tunnel-key" not in earlier
+        self.needs_reset = wants_plain and not self.plain
         self.site = os.path.abspath(site or SITE) if site or not app else None
         self.app = application.place(app) if app else None
         self.shares = []  # known when prepared
@@ -142,6 +157,8 @@ class Cluster:
             machine.memory_mib += 96  # two PHP versions, and two sites with 60 MiB each
         if self.count:
             machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
+        if not self.plain:
+            machine.memory_mib += production.MORE_MEMORY_MIB
         if role == "data":
             machine.memory_mib, machine.processors = DATA_MEMORY_MIB or machine.memory_mib, DATA_PROCESSORS
         return machine
@@ -156,6 +173,8 @@ class Cluster:
             role += "-" + hashlib.sha256(os.fsencode("\0".join(filter(None, (self.site, self.app))))).hexdigest()[:8]
         if role.startswith("data") and not self.given_images and self.database:
             role += "-database"
+        if not self.given_images and not self.plain:
+            role += "-disk"
         return os.path.join(self.images, role)
 
     def _disk(self, name, serial):
@@ -165,6 +184,9 @@ class Cluster:
         return [machine for machine in self.machines.values() if machine.role == role]
 
     def prepare(self, say):
+        if self.needs_reset:
+            raise DemoError("this demo has the tunnel, which does not go with --plain, --cold-spare or images without a disk: "
+                            "`demo reset` removes it, another --state DIR has its own")
         self.shares = shares(self.site) if self.site else []
         if self.app:
             self.app_share = application.share_of(self.app, self.build, say)
@@ -189,13 +211,17 @@ class Cluster:
                 if not os.path.isfile(path):
                     raise DemoError(f"no image of role {role}: {path} is missing")
 
-    def _names_php_versions(self):
-        """A cluster that was made without the key keeps its file, and its sites keep their version."""
+    def _earlier_file(self):
         try:
             with open(os.path.join(self.state.cluster, "cluster.conf"), encoding="ascii") as file:
-                return "php-version" in file.read()
-        except FileNotFoundError:
-            return True
+                return file.read()
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+
+    def _names_php_versions(self):
+        """A cluster that was made without the key keeps its file, and its sites keep their version."""
+        earlier = self._earlier_file()
+        return earlier is None or "php-version" in earlier
 
     def _make_disks(self, app_mib):
         """Sparse files. A large application gets larger ones: it is to have room to grow."""
@@ -264,8 +290,11 @@ class Cluster:
             return file.read()
 
     def _write_config(self):
-        text = cluster_file(self._keys(), self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            self.access.cluster_lines()) + small_sites(len(self.shares), self.count, self.database)
+        keys = self._keys()
+        tunnel = None if self.plain else {name: production.node_lines(f"{NETWORK}.{number}", pathlib.Path(self.state.cluster, f"{name}.conf"))
+                                          for name, (_, number) in NODES.items()}
+        text = cluster_file(keys, self.shares, php.versions()[-1].number if self._names_php_versions() else None,
+                            self.access.cluster_lines(), tunnel) + small_sites(len(self.shares), self.count, self.database)
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():
@@ -334,6 +363,7 @@ class Cluster:
         os.makedirs(directory, exist_ok=True)
         say(f"baking the image for role {role}")
         command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--out", directory]
+        command += [] if self.plain else production.IMAGE_OPTIONS
         if role == "data" and wants_database(self.shares):
             command += ["--with", "mariadb", *RESTIC]
         if role == "data":

@@ -29,7 +29,7 @@ from state import Busy, DemoError, Interrupted, State, boot_id, interrupts
 
 USAGE = f"""\
 usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [--app APP] [--site DIR] [--images DIR]
-                          [--deadline SECONDS] [--cold-spare] [--database] [--sites N] [VERB …]
+                          [--deadline SECONDS] [--plain] [--cold-spare] [--database] [--sites N] [VERB …]
 
   (none)                boot the cluster, stay, power it off on Ctrl-C
   up                    boot it; returns when the site answers
@@ -67,6 +67,8 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   --deadline SECONDS    for `up` and `apply` (300, with an application 1200)
   --database            each site has a database: MariaDB on the data nodes. Also where an application asks for one
   --sites N             add small sites up to N, as s7.example. They rest while unused, and the application gets a page cache
+  --plain               a new demo lacks the settings of `cluster create`: no tunnel, no nginx, sites that never rest, a lease of 1 s.
+                        Also with --cold-spare, and with --images that were baked without --disk
   --cold-spare          `up` leaves web2 switched off. The host is a member of the cluster then, and switches web2 on when no
                         other web node is alive and ready; `ctl host ARG…` asks it. --no-cold-spare: a later `up` without
 """
@@ -110,7 +112,7 @@ class Demo:
         cold = self.network is not None if self.wish is None else self.wish
         self.cluster = recipe.Cluster(self.state, self.build, chosen.get("site"), options.images or self.kept.get("images"), cold,
                                       chosen.get("app"), self.kept.get("database") if options.database is None else options.database,
-                                      options.sites or self.kept.get("sites", 0))
+                                      options.sites or self.kept.get("sites", 0), options.plain)
         self.spare = self.cluster.spare()
         self.switch = self.state.process("switch")
         self.switch_child = None
@@ -834,6 +836,7 @@ def parse(argv):
     parser.add_argument("--site")
     parser.add_argument("--images")
     parser.add_argument("--deadline", type=int)
+    parser.add_argument("--plain", action="store_true")
     parser.add_argument("--cold-spare", action=argparse.BooleanOptionalAction, default=None)
     parser.add_argument("--database", action=argparse.BooleanOptionalAction, default=None)
     parser.add_argument("--help", "-h", action="store_true")

@@ -1,7 +1,7 @@
 """Faults by a seeded schedule on the six machines, while clients note what they are promised. ./build.sh test chaos
 
     chaos.py [--seed N] [--minutes M] [--only FAMILY[,FAMILY…]] [--fault NAME]… [--list] [--clients N] [--database]
-             [--upgrade-from COMMIT] [--directory DIR]
+             [--plain] [--upgrade-from COMMIT] [--directory DIR]
 
 --fault: these, in this order, instead of a schedule of M minutes (with --minutes as well: what of them is begun in that time); --list prints
 their names. Ends with 0 if every promise was kept on both disks, the cluster healed after each fault, the site was served again while a fault lasted
@@ -55,6 +55,7 @@ def parse(argv):
     parser.add_argument("--list", action="store_true", help="print the names of all faults")
     parser.add_argument("--clients", type=int, default=CLIENTS, help=f"that many ({CLIENTS})")
     parser.add_argument("--database", action="store_true", help="each site has a database as well, and clients commit rows")
+    parser.add_argument("--plain", action="store_true", help="as `demo --plain`; also with --upgrade-from")
     parser.add_argument("--upgrade-from", metavar="COMMIT",
                         help="set up by that release; a machine of each role is upgraded before the faults, the others after them")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "chaos"), help="where the machines and the timeline are kept")
@@ -65,7 +66,8 @@ def parse(argv):
     strange = [name for name in options.fault if name not in faults.named()]
     if strange:
         parser.error(f"--fault: found {strange[0]!r}; --list prints those that there are")
-    options.families = options.only.split(",") if options.only else sorted(faults.catalogue())
+    options.plain |= options.upgrade_from is not None
+    options.families = options.only.split(",") if options.only else faults.families(options.plain)
     unknown = set(options.families) - set(faults.catalogue())
     if unknown:
         parser.error(f"--only: found {', '.join(sorted(unknown))}, expected {', '.join(sorted(faults.catalogue()))}")
@@ -294,7 +296,8 @@ class Chaos:
 
     def __init__(self, options):
         self.options = options
-        self.cluster = upgrade.Cluster(options.directory, options.upgrade_from) if options.upgrade_from else nodes.Cluster(options.directory)
+        self.cluster = (upgrade.Cluster(options.directory, options.upgrade_from) if options.upgrade_from
+                        else nodes.Cluster(options.directory, options.plain))
 
     def rehearse(self):
         """Each NFS address goes away and home again. What a machine runs for the first time is translated by the emulator, and the first
@@ -353,7 +356,7 @@ class Chaos:
         words += [f"--only {options.only}"] if options.only and not options.fault else []
         words += [f"--clients {options.clients}"] if options.clients != CLIENTS else []
         words += ["--database"] if options.database else []
-        words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else []
+        words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else ["--plain"] * options.plain
         return " ".join(words)
 
     def report(self, run, count):

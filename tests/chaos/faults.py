@@ -22,6 +22,8 @@ DAEMONS = [("data1", "gossip"), ("data2", "dlm"), ("data1", "nfsd@nfs-a"), ("dat
            ("data1", "nfs-clients@nfs-a"), ("data2", "nfsd@nfs-b"), ("data1", "serve@nfs-a"), ("php1", "share@a.example"),
            ("php2", "cachefiles"), ("web1", "backends"), ("web1", "address@web"), ("web1", "share@b.example"), ("data1", "log"),
            ("data2", "agent")]
+# A plain cluster has none of these.
+NOT_PLAIN = [("web1", "nginx"), ("php1", "wake"), ("data1", "tunnel"), ("web1", "tunnel")]
 # The agent cannot: whoever is to let it go on is asked through it.
 HUNG = [(node, name) for node, name in DAEMONS if name != "agent"]
 HEAL_S = 240  # until all is as before; emulated machines boot slowly
@@ -374,6 +376,7 @@ def catalogue():
         "given-up": [given_up(node, order) for node in DATA for order in ORDERS] + [given_up_and_on(node) for node in DATA],
         "killed": [killed(*daemon) for daemon in DAEMONS],
         "hung": [hung(*daemon) for daemon in HUNG],
+        "not-plain": [make(*daemon) for daemon in NOT_PLAIN for make in (killed, hung)],
         "clock": [clock_step(node, seconds) for node in NODES for seconds in CLOCK_STEPS_S],
         "two": at_once(),
         "all": [all_off()],
@@ -381,6 +384,10 @@ def catalogue():
         "full": [full_disk()],
         "rolling": [rolling_restart()],
     }
+
+
+def families(plain):
+    return sorted(set(catalogue()) - ({"not-plain"} if plain else set()))
 
 
 def named():

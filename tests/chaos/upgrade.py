@@ -36,13 +36,17 @@ class Cluster(nodes.Cluster):
             return ["env", f"BUILD={self.earlier_build}", os.path.join(self.earlier, "build.sh"), "demo"]
         return super().command(words)
 
+    def kind(self):
+        """An earlier demo has no --plain. It finds a plain cluster's file."""
+        return []
+
     def up(self, *options):
         """This checkout's images are baked first: that would hold the clients up."""
         shutil.rmtree(self.earlier, ignore_errors=True)
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", nodes.TOP, self.earlier], check=True)
         subprocess.run(["git", "-C", self.earlier, "checkout", "--quiet", "--detach", self.commit], check=True)
         self.state.make()
-        nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, database="--database" in options).prepare(print)
+        nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, database="--database" in options, plain=True).prepare(print)
         super().up(*options)
         self.first_features = self.features()
 

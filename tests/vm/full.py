@@ -83,7 +83,7 @@ class Cluster(nodes.Cluster):
         shutil.copy(lone.trouble_program(self.directory), self.site)
 
     def image(self, role):
-        return nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, app="wordpress", database=True).image(role)
+        return nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, app="wordpress", database=True, plain=True).image(role)
 
     def disk(self, node):
         return os.path.join(self.state.disks, f"{node}-data.raw")

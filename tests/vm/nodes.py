@@ -105,9 +105,9 @@ def qmp_events(machines, name):
 
 
 @contextlib.contextmanager
-def own_machines(name, timers=None):
+def own_machines(name, timers=None, plain=True):
     """Six machines for one test alone; what they said last is printed if it fails."""
-    cluster = Cluster(os.path.join(BUILD, f"vm-test-{name}"))
+    cluster = Cluster(os.path.join(BUILD, f"vm-test-{name}"), plain)
     cluster.environment = timers or SHIPPED_TIMERS
     cluster.reset()
     try:
@@ -121,8 +121,9 @@ def own_machines(name, timers=None):
 
 
 class Cluster:
-    def __init__(self, directory):
-        self.directory = directory
+    def __init__(self, directory, plain=True):
+        """Most tests look into one part of the cluster, and have `demo --plain`."""
+        self.directory, self.plain = directory, plain
         self.state = state.State(os.path.join(directory, "state"))
         self.site = os.path.join(directory, "site")
         self.port = None
@@ -168,16 +169,19 @@ class Cluster:
                 ssh.bind(("127.0.0.1", probe.getsockname()[1] + recipe.SSH_ABOVE))
                 self.port = probe.getsockname()[1]
 
+    def kind(self):
+        return ["--plain"] * self.plain
+
     def up_with(self, app, *options):
         """An application in place of the tests' site, installed if it has an installer."""
         self.choose_port()
-        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", *options, "up", timeout=UP_S)
+        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", *self.kind(), *options, "up", timeout=UP_S)
         self.wait_home(600)
 
     def up(self, *options):
         self.choose_port()
         self.database = "--database" in options
-        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *options, "up", timeout=UP_S)
+        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *self.kind(), *options, "up", timeout=UP_S)
 
     def wait_seeds(self, count):
         """Until the last of so many sites have their files."""
@@ -244,7 +248,7 @@ class Cluster:
             time.sleep(0.1)  # who is not root may change a session so often
 
     def image(self, role):
-        return recipe.Cluster(self.state, BUILD, self.site, None, database=self.database).image(role)
+        return recipe.Cluster(self.state, BUILD, self.site, None, database=self.database, plain=self.plain).image(role)
 
     # --- one machine
 
@@ -380,7 +384,8 @@ class Cluster:
 
     def fcgi(self, php, page, share="a.example", via="web1", timeout=DEADLINE_S, **query):
         """A page made by a chosen PHP machine, asked from inside a web machine."""
-        out = self.do(via, "fcgi", f"{NODES[php]}:{PORTS[share]}", f"/srv/{share}/{page}", urllib.parse.urlencode(query),
+        address = NODES[php] if self.plain else NODES[php].replace(recipe.NETWORK, recipe.production.NETWORK)
+        out = self.do(via, "fcgi", f"{address}:{PORTS[share]}", f"/srv/{share}/{page}", urllib.parse.urlencode(query),
                       timeout=timeout)
         return json.loads(out.replace("\r", "").partition("\n\n")[2])
 

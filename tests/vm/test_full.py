@@ -21,7 +21,7 @@ from nodes import SHARES, UP_S, wait_for
 
 CHAOS_S = 20 * 60
 # The others copy or fill a whole disk, and have deadlines for one of 128 MiB.
-FAMILIES = sorted(set(faults.catalogue()) - {"disk", "full"})
+FAMILIES = sorted(set(faults.families(plain=True)) - {"disk", "full"})
 ORDINARY = "b.example"
 
 

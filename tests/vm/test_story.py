@@ -1,6 +1,6 @@
 """The product's promise, on six machines: a site with a database stays online and loses nothing when a machine of each role loses its power.
 
-This is the one VM test of `./build.sh test`. It must pass on a slow or busy host, so its timers are long and it judges no time.
+This is the one VM test of `./build.sh test`, with the settings of `cluster create`. It must pass on a slow or busy host, so it judges no time.
 """
 
 import concurrent.futures
@@ -11,7 +11,7 @@ import threading
 
 import pytest
 
-from nodes import BOOT_S, DEADLINE_S, SHARES, longer_timers, own_machines, wait_for
+from nodes import BOOT_S, DEADLINE_S, SHARES, own_machines, wait_for
 
 PAUSE_S = 0.5  # between a client's requests: the machines need the processors
 
@@ -88,7 +88,7 @@ def sites_cannot_read_each_other(cluster):
 
 @pytest.mark.kernel_faults("stall")  # a busy host causes them
 def test_sites_stay_apart_and_lose_nothing_when_a_machine_of_each_role_loses_its_power():
-    with own_machines("story", longer_timers(lease_s=6, hold_s=60)) as cluster:
+    with own_machines("story", {"DEMO_HOLD": "60s"}, plain=False) as cluster:
         cluster.make_site()
         cluster.up("--database")
         cluster.wait_home()
