@@ -69,6 +69,7 @@ class Shop:
 def saved():
     with own_machines(full.EMPTY, "restore", DEMO_FAILBACK="1h") as cluster, cluster.backups():
         shop = Shop(cluster)
+        faults.cut_power(cluster, "php2", "web2")  # the data nodes need the host's processors
         cluster.send("data1", SITE, {"state.php": pathlib.Path(TOP, "tests/vm/site/state.php").read_bytes()})
         shop.saved = shop.state(query="?write=saved")
         shop.dump = shop.run("database", "dump", SITE).encode()
@@ -79,7 +80,6 @@ def saved():
 
 @pytest.fixture
 def shop(saved):
-    saved.cluster.favour_data()
     saved.today = saved.state(query=f"?write=today{int(time.time())}")
     assert len(saved.today["files"]) == 20 and len(saved.today["tables"]) == 3
     return saved
