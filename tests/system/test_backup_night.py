@@ -42,6 +42,8 @@ def reader_of(h, text):
 @contextlib.contextmanager
 def endless_backup(h, site, nightly=False):
     """restic has listed the top directory, and is in its first entry. It is stopped there, to save processor time."""
+    if nightly:
+        h.run("backup", "now", site)  # else an earlier request may still be open, and the job is an operator's
     holes = [h.data / site / f"0/hole{n}" for n in range(200)]
     for hole in holes:
         h.put(site, {f"0/{hole.name}": ""})
