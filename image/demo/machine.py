@@ -15,6 +15,9 @@ import subprocess
 from state import DemoError, interrupts
 
 MEMORY_MIB = 256
+# Of what qemu64 lacks, what the kernel's checksums and random numbers use. `max` brings five-level page tables.
+# QEMU 7.2's cmpxchg16b can put an operand into EFLAGS. An interrupt just after it ends in a double fault.
+EMULATED_CPU = "qemu64,-cx16,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand"
 # Virtual machines on a real host hand each other segments of 64 KiB (TSO). Through the demo's switch only frames pass, and each costs an
 # emulated machine two interrupts: so they are jumbo frames.
 MTU = 9000
@@ -224,11 +227,9 @@ class Accelerator:
         machine = "q35,hpet=off,smm=off,vmport=off,sata=off,usb=off"
         if self.kind == "kvm":
             return ["-machine", machine + ",accel=kvm", "-cpu", "host"]
-        # Of what qemu64 lacks, what the kernel's checksums and random numbers use. `max` brings five-level page tables.
         # An ioeventfd saves KVM an exit; here it only costs a change of threads for each request.
         # A machine stalls when its buffer of translated code is full. Only the used part costs memory.
-        return ["-machine", machine, "-accel", "tcg,tb-size=1024", "-global", "virtio-pci.ioeventfd=off",
-                "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand"]
+        return ["-machine", machine, "-accel", "tcg,tb-size=1024", "-global", "virtio-pci.ioeventfd=off", "-cpu", EMULATED_CPU]
 
     def cmdline(self, text):
         # The translator does not speculate: nothing to mitigate, and mitigations cost it dearly. Its time stamp counter never jumps; but a

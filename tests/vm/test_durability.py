@@ -31,7 +31,7 @@ sys.path.insert(0, str(TOP / "image" / "demo"))
 
 import bake  # noqa: E402
 from baking import cpio, debs  # noqa: E402
-from machine import unpacked_kernel  # noqa: E402
+from machine import EMULATED_CPU, unpacked_kernel  # noqa: E402
 from lone import headers  # noqa: E402
 
 CACHE = os.environ.get("CACHE", str(TOP / ".cache"))
@@ -86,7 +86,7 @@ def format_disk(parts, disk, features="nodiscontig-bg", mib=128):
 
 def boot(parts, archive, disk, mode, options="", more=()):
     return subprocess.Popen(
-        ["qemu-system-x86_64", "-machine", "q35,hpet=off", "-accel", "tcg", "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+rdrand", "-m", "256",
+        ["qemu-system-x86_64", "-machine", "q35,hpet=off", "-accel", "tcg", "-cpu", EMULATED_CPU, "-m", "256",
          "-nodefaults", "-no-reboot", "-display", "none", "-serial", "stdio", "-kernel", parts[1], "-initrd", archive,
          "-append", f"console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check cryptomgr.notests {options} -- {mode}",
          "-drive", f"if=none,id=d,file={disk},format=raw,cache=unsafe", "-device", "virtio-blk-pci,drive=d", *more],
