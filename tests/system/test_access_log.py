@@ -9,7 +9,7 @@ import types
 
 import pytest
 
-from supervised import BINARY, DEADLINE_S, wait_for
+from supervised import BINARY, DEADLINE_S, rests, wait_for
 
 STDIN, STDOUT, END = 5, 6, 3  # records of FastCGI
 NEVER_S = 60000
@@ -77,6 +77,14 @@ def test_lines_that_wait_are_shown_and_go_when_it_is_stopped(start):
     assert take(log.php) == b"second\nthird\n"
     assert log.worker.wait(DEADLINE_S) == 0
     assert log.shown() == b"first\nsecond\nthird\n"
+
+
+def test_the_worker_of_a_quiet_site_sleeps_until_its_next_line(start):
+    log = start(b"first\n", 1)
+    assert take(log.php) == b"first\n"
+    wait_for("it sleeps for longer than between two looks", lambda: rests(log.worker.pid, 6), 120)
+    log.file.write(b"second\n")
+    assert take(log.php) == b"second\n"
 
 
 def test_lines_are_shown_once_while_php_takes_none(start):

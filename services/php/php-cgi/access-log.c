@@ -1,45 +1,28 @@
 /*
- * The access log of a site, on its way from the web server to where it is kept:
+ * lighttpd writes a site's log in memory: a web node has no disk, mounts the sites read-only, and
+ * must not wait for a file server with each line. This shows the lines in our own log, and passes
+ * them on to a PHP worker of the site, which adds them to the site's own log
+ * (image/root/php/usr/share/supervisor/access-log.php).
  *
- *   supervisor worker access-log [--every=SECONDS] FILE ROOT SCRIPT PORT ADDRESS…
- *
- * lighttpd writes FILE, in memory: a web node has no disk, mounts the shares read-only,
- * and must not wait for a file server with each line. This shows the lines in our own log within
- * seconds, and passes them on to a PHP worker of the site at one of the addresses, which adds them
- * to the site's own log in its share (image/root/php/usr/share/supervisor/access-log.php).
- *
- * However few they are, that keeps a worker, asks the file server eight times and has both disks
- * flushed several times, for each site that has visitors. So it is done every half minute, and
- * sooner only with a full portion. What was passed on is taken out of the file as a hole, so that
- * lighttpd can go on writing behind it, and a successor of this process finds where to go on.
+ * What was passed on is taken out of the file as a hole, so that lighttpd can go on writing behind
+ * it, and a successor of this process finds where to go on.
  */
-#include <arpa/inet.h>
-#include <errno.h>
+#include "services/php/php-cgi/access-log.h"
+
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/full.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
-#include "src/syntax/values.h"
-#include "src/worker/worker.h"
-#include "services/php/php-cgi/access-log.h"
-#include "src/worker/metrics.h"
 
-#define EVERY	      "--every="
-#define EVERY_S	      30
-#define LOOK_MS	      5000
-#define RETRY_MS      10000
 #define PATIENCE_S    10
 #define AT_ONCE	      (256 * 1024)
 #define BACKLOG_MAX   (4 * 1024 * 1024) /* while nobody takes it */
@@ -157,19 +140,6 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 	return false;
 }
 
-/* True: told to stop. Returns also when the file changes, or after so long. */
-static bool wait_for(int signals, int changes, int ms)
-{
-	struct pollfd wait[2] = {{.fd = signals, .events = POLLIN},
-				 {.fd = changes, .events = POLLIN}};
-	char events[1024];
-
-	poll(wait, 2, ms);
-	if (wait[1].revents != 0 && read(changes, events, sizeof(events)) < 0)
-		log_warn("inotify");
-	return wait[0].revents != 0;
-}
-
 const char *access_log_alarm(const struct access_log *log)
 {
 	static char errors[256], lost[256];
@@ -192,40 +162,6 @@ const char *access_log_alarm(const struct access_log *log)
 	return alarm;
 }
 
-/* Returns whether there is an alarm. */
-static bool publish(struct access_log *log)
-{
-	const char *alarm = access_log_alarm(log);
-
-	traffic_print(&log->traffic, log->site, metrics_begin());
-	metrics_publish();
-	if (alarm != log->alarm)
-		worker_alarm(alarm ? alarm : "", false);
-	return (log->alarm = alarm);
-}
-
-/* Nothing wakes us while the site has no visitors. */
-static void follow(struct access_log *log, int signals, int changes)
-{
-	uint64_t due_ms = 0;
-
-	for (bool stop = false; !stop;) {
-		const struct portion oldest = access_log_look(log);
-		const uint64_t now_ms = loop_now_ms();
-		const int rest_ms = publish(log) ? LOOK_MS : -1;
-
-		if (oldest.bytes == 0)
-			stop = wait_for(signals, changes, rest_ms) ||
-			       wait_for(signals, -1, LOOK_MS);
-		else if (!oldest.full && now_ms < due_ms)
-			stop = wait_for(signals, -1, (int)MIN(due_ms - now_ms, LOOK_MS));
-		else if (pass_on(log, &oldest))
-			due_ms = loop_now_ms() + log->every_ms;
-		else
-			stop = wait_for(signals, -1, RETRY_MS);
-	}
-}
-
 void access_log_pass_on_shown(const struct access_log *log)
 {
 	struct portion oldest;
@@ -233,27 +169,6 @@ void access_log_pass_on_shown(const struct access_log *log)
 	do
 		oldest = read_portion(log, lseek(log->fd, 0, SEEK_DATA), log->shown, NULL);
 	while (oldest.bytes > 0 && pass_on(log, &oldest) && oldest.full);
-}
-
-char **access_log_arguments(struct access_log *log, int argc, char **argv, int count)
-{
-	const bool given = argc > 1 && strncmp(argv[1], EVERY, strlen(EVERY)) == 0;
-	int64_t every_s = EVERY_S;
-
-	if (given && !number_in(argv[1] + strlen(EVERY), 1, UINT16_MAX, &every_s))
-		return NULL;
-	argc -= 1 + given;
-	argv += 1 + given;
-	if (argc <= count || argc - count > ADDRESSES_MAX)
-		return NULL;
-	log->script = argv[2];
-	log->every_ms = (uint32_t)every_s * 1000;
-	for (int i = count; i < argc; i++)
-		if (inet_pton(AF_INET, argv[i], &log->address[log->addresses++]) != 1) {
-			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
-			return NULL;
-		}
-	return argv;
 }
 
 bool access_log_open(struct access_log *log, const char *path, const char *root)
@@ -265,32 +180,4 @@ bool access_log_open(struct access_log *log, const char *path, const char *root)
 	if (log->fd < 0)
 		log_warn("open %s", path);
 	return log->fd >= 0;
-}
-
-int access_log_worker(int argc, char **argv)
-{
-	static struct access_log log;
-	int64_t port;
-
-	argv = access_log_arguments(&log, argc, argv, 4);
-	if (!argv || !number_in(argv[3], 1, UINT16_MAX, &port)) {
-		log_warnx("usage: access-log [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
-		return 2;
-	}
-	log.port = (uint16_t)port;
-	if (!access_log_open(&log, argv[0], argv[1]))
-		return 1;
-	const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (changes < 0 || inotify_add_watch(changes, log.path, IN_MODIFY) < 0) {
-		log_warn("watch %s", log.path);
-		return 1;
-	}
-	const int signals = worker_stop_signals();
-	if (signals < 0)
-		return 1;
-	worker_ready();
-	follow(&log, signals, changes);
-	access_log_look(&log);
-	access_log_pass_on_shown(&log);
-	return 0;
 }

@@ -1,4 +1,4 @@
-/* One site's access log: see access-log.c. */
+/* One site's access log, on its way from the web server to the site's directory. */
 #ifndef SUPERVISOR_SERVICES_PHP_CGI_ACCESS_LOG_H
 #define SUPERVISOR_SERVICES_PHP_CGI_ACCESS_LOG_H
 
@@ -15,12 +15,10 @@ struct access_log {
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];
 	size_t addresses;
-	size_t first; /* to be asked, modulo their number */
-	uint32_t every_ms;
+	size_t first;	  /* to be asked, modulo their number */
 	off_t shown;	  /* our own log has the lines up to here */
 	uint64_t lost_ms; /* when lines were last dropped; 0: never */
 	struct traffic traffic;
-	const char *alarm;
 };
 
 /* Whole lines of the file. */
@@ -31,11 +29,6 @@ struct portion {
 	bool full; /* no more would go with them */
 };
 
-/*
- * Reads [--every=SECONDS], `count` words of which the third is the script, and the addresses. Returns
- * those words; NULL: something is wrong.
- */
-char **access_log_arguments(struct access_log *log, int argc, char **argv, int count);
 /* Keeps both texts. False after a message. */
 bool access_log_open(struct access_log *log, const char *path, const char *root);
 /* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
