@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -25,6 +24,7 @@
 #include "src/site/owners.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 #include "services/sites/share-files/share-owner.h"
 
@@ -136,7 +136,7 @@ static bool change_all(int fd, uid_t from, uid_t to)
 	return change.failed == 0;
 }
 
-int owner_change(int fd, uid_t user, gid_t group)
+static int owner_change(int fd, uid_t user, gid_t group)
 {
 	struct owners owners;
 
@@ -192,7 +192,7 @@ static int release_one(void *owner, int root, const char *name, int depth)
  * A removed site's files must not count against the next site that gets its user. They change back
  * like any others when its section returns. Sites that share a user have no quota.
  */
-void owner_release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group)
+static void owner_release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group)
 {
 	struct removed removed = {cluster, user, group};
 	size_t sites = 0;
@@ -201,6 +201,18 @@ void owner_release_removed(int root, const struct cluster *cluster, uid_t user, 
 		sites += cluster->share[i].user == user;
 	if (sites == 1 && tree_walk(root, 0, &removed, release_one) < 0)
 		log_warn("look for removed sites");
+}
+
+bool owner_give(int root, const struct cluster *cluster, const char *site, uid_t user, gid_t group)
+{
+	const int fd = tree_open(root, site);
+
+	if (fd < 0)
+		log_warn("open the directory of %s", site);
+	if (fd < 0 || tree_close(fd, owner_change(fd, user, group)) != 0)
+		return false;
+	owner_release_removed(root, cluster, user, group);
+	return true;
 }
 
 /*
@@ -226,33 +238,22 @@ static bool await_turn(const struct worker_context *context, const struct cluste
 	return true;
 }
 
-static bool parse_id(const char *text, unsigned *id)
-{
-	char *end;
-	const unsigned long value = strtoul(text, &end, 10);
-
-	*id = (unsigned)value;
-	return text[0] >= '0' && text[0] <= '9' && *end == '\0' && value > 0 && value < 1u << 31;
-}
-
 /* That of a new share is being made just now (share-files). */
-static int open_share(int root, const char *name)
+static void await_directory(int root, const char *name)
 {
-	for (;;) {
-		int fd = openat(root, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-		if (fd >= 0 || errno != ENOENT)
-			return fd;
+	struct stat st;
+
+	while (fstatat(root, name, &st, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT)
 		poll(NULL, 0, LOOK_MS);
-	}
 }
 
 int share_owner_worker(int argc, char **argv)
 {
 	struct worker_context context;
-	unsigned user, group;
+	int64_t user, group;
 
-	if (argc != 5 || argv[1][0] != '/' || !parse_id(argv[3], &user) ||
-	    !parse_id(argv[4], &group)) {
+	if (argc != 5 || argv[1][0] != '/' || !number_in(argv[3], 1, INT32_MAX, &user) ||
+	    !number_in(argv[4], 1, INT32_MAX, &group)) {
 		log_warnx("expected DIRECTORY SHARE USER-ID GROUP-ID");
 		return 2;
 	}
@@ -265,13 +266,10 @@ int share_owner_worker(int argc, char **argv)
 		log_warn("open %s", argv[1]);
 		return 1;
 	}
-	int result = 0;
-	if (await_turn(&context, share, root, user)) {
-		int fd = open_share(root, share->name);
-		if (fd < 0)
-			log_warn("open %s/%s", argv[1], share->name);
-		result = fd < 0 ? 1 : owner_change(fd, user, group);
+	if (!await_turn(&context, share, root, (uid_t)user)) {
+		owner_release_removed(root, context.cluster, (uid_t)user, (gid_t)group);
+		return 0;
 	}
-	owner_release_removed(root, context.cluster, user, group);
-	return result;
+	await_directory(root, share->name);
+	return !owner_give(root, context.cluster, share->name, (uid_t)user, (gid_t)group);
 }

@@ -1,11 +1,13 @@
-/* What share-owner.c does for one site. */
+/* The work of @share-owner and @share-owners. They differ only in when they do it. */
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_SHARE_OWNER_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_SHARE_OWNER_H
 
 #include "src/site/site.h"
 
-/* Gives the site's open directory to that user. Returns an exit code. */
-int owner_change(int fd, uid_t user, gid_t group);
-void owner_release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group);
+/*
+ * Gives the site's directory in `root` to that user, and takes the files of removed sites from that
+ * user. False after a message.
+ */
+bool owner_give(int root, const struct cluster *cluster, const char *site, uid_t user, gid_t group);
 
 #endif

@@ -53,12 +53,10 @@ static int forget_removed(void *owner, int marks, const char *name, int depth)
 
 static bool give(const struct keeper *k, const struct cluster_share *site)
 {
-	const int fd = tree_open(k->root, site->name);
 	char mark[16];
 
-	if (fd < 0 || tree_close(fd, owner_change(fd, site->user, k->group)) != 0)
+	if (!owner_give(k->root, k->cluster, site->name, site->user, k->group))
 		return false;
-	owner_release_removed(k->root, k->cluster, site->user, k->group);
 	snprintf(mark, sizeof(mark), "%u", site->user);
 	unlinkat(k->marks, site->name, 0);
 	return symlinkat(mark, k->marks, site->name) == 0;
