@@ -4,7 +4,7 @@
   results.py todo STAGE [FILE…]     prints the files that are not green; without FILE, the stage if it is not
   results.py begin STAGE            notes what a stage without test files is about to test
   results.py end STAGE green|red    records its result
-  results.py status STAGE [FILE…]   prints the counts and what is not green; exit code 1 unless all is green
+  results.py status STAGE [FILE…]   prints the counts and what is not green; exit code 1 if one is red or stale
 
 The installed packages are not part of the hash. Delete BUILD/test-results to start again.
 """
@@ -96,10 +96,11 @@ def file_of(test):
 
 
 class Recorder:
-    """A file is red from its first failure on, and green when all its tests of the stage have ended without one."""
+    """A file is red from its first failure on. When all its tests of the stage have ended without one, it is green, or skipped if none ran."""
 
     def __init__(self, stage):
         self.tree, self.stage, self.left, self.red, self.seconds = checkout(), stage, {}, set(), collections.Counter()
+        self.ran = set()
 
     def pytest_collection_finish(self, session):
         self.left = collections.Counter(file_of(item.nodeid) for item in session.items)
@@ -113,18 +114,25 @@ class Recorder:
         self.left[file] -= report.when == "teardown"
         if report.failed:
             self.red.add(file)
+        if report.when == "call" and report.passed or hasattr(report, "wasxfail"):
+            self.ran.add(file)
         if report.failed or self.left[file] == 0:
-            self.tree.write(self.stage, file, state="red" if file in self.red else "green", seconds=round(self.seconds[file]))
+            state = "red" if file in self.red else "green" if file in self.ran else "skipped"
+            self.tree.write(self.stage, file, state=state, seconds=round(self.seconds[file]))
 
 
 class Budget:
-    """After the deadline, the file that runs is the last one."""
+    """After the deadline no file starts. The first worker ends its file, so that each run gets further, however long that file takes.
 
-    def __init__(self, deadline):
-        self.deadline, self.file, self.over = deadline, None, False
+    A file that another worker has to itself stops after the present test, and stays stale.
+    """
+
+    def __init__(self, deadline, is_first):
+        self.deadline, self.is_first, self.file, self.over = deadline, is_first, None, False
 
     def pytest_runtest_protocol(self, item):
-        self.over |= item.path != self.file and time.time() > self.deadline
+        continues = item.path == self.file and (self.is_first or not item.get_closest_marker("xdist_group"))
+        self.over |= not continues and time.time() > self.deadline
         self.file = item.path
         return self.over or None
 
@@ -138,16 +146,16 @@ def pytest_configure(config):
     if config.option.record and not hasattr(config, "workerinput"):
         config.pluginmanager.register(Recorder(config.option.record))
     if config.option.deadline:
-        config.pluginmanager.register(Budget(config.option.deadline))
+        config.pluginmanager.register(Budget(config.option.deadline, getattr(config, "workerinput", {}).get("workerid", "gw0") == "gw0"))
 
 
 def print_status(stage, states):
     counts = collections.Counter(states.values())
-    print(f"{stage:9}", ", ".join(f"{counts[state]} {state}" for state in ("green", "red", "stale") if counts[state]))
-    for wanted in ("red", "stale"):
+    print(f"{stage:9}", ", ".join(f"{counts[state]} {state}" for state in ("green", "skipped", "red", "stale") if counts[state]))
+    for wanted in ("skipped", "red", "stale"):
         if 0 < counts[wanted] < len(states):
             print(f"{wanted:>14}:", *(pathlib.Path(file).stem.removeprefix("test_") for file, state in states.items() if state == wanted))
-    return counts["green"] == len(states)
+    return counts["green"] + counts["skipped"] == len(states)
 
 
 def main(action, stage, *words):
@@ -159,8 +167,8 @@ def main(action, stage, *words):
     states = {file: tree.state(stage, file) for file in words or [WHOLE]}
     if action == "status":
         return not print_status(stage, states)
-    # Red ones come last: a slow test that fails must not use up each budget.
-    return sys.stdout.writelines(f"{file}\n" for wanted in ("stale", "red") for file, state in states.items() if state == wanted)
+    # What a skipped one lacked may be installed now. Red ones come last: a slow test that fails must not use up each budget.
+    return sys.stdout.writelines(f"{file}\n" for wanted in ("stale", "skipped", "red") for file, state in states.items() if state == wanted)
 
 
 if __name__ == "__main__":

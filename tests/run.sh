@@ -22,8 +22,9 @@
 #   scenarios  tests/vm: tests with six VMs of their own, most with the shipped timers
 #
 # The result of each test file is kept (tests/results.py). With `all` or --resume, what is green on this
-# tree does not run again. After --minutes M no further file starts; the exit code is then 3.
-# `status` runs nothing, and prints what is green, red and stale.
+# tree does not run again. After --minutes M no further file starts, and of those that run side by side
+# one is finished; the exit code is then 3. `status` runs nothing, and prints what is green, red and
+# stale, and the files whose tests were all skipped. These fail no run, and are tried again.
 #
 # `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
 # These run only when they are named:

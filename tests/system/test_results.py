@@ -74,6 +74,23 @@ def test_no_file_starts_after_the_deadline(project, workers):
     assert project.run("--deadline=4e9", "-n", workers) == "green stale stale"
 
 
+def test_of_the_files_that_run_at_the_deadline_only_one_goes_on(project):
+    """Five workers once ended five long files, ten minutes late."""
+    for file in (A, B):
+        project.append(file, f"import pytest, time\npytestmark = pytest.mark.xdist_group('{file[-4]}')\n"
+                             "def test_one(): time.time = lambda: 5e9\ndef test_two(): pass\n")
+    assert project.run("--deadline=4e9", "-n", "2", "--dist=loadgroup") in ("green stale stale", "stale green stale")
+
+
+def test_a_file_of_which_no_test_ran_is_not_green_and_fails_no_run(project):
+    project.append(A, "def test_one(): __import__('pytest').skip()\n")
+    project.append(B, "pytestmark = __import__('pytest').mark.skip\n")
+    assert project.run("-n", "1") == "green skipped green"
+    status = project.python(TESTS / "results.py", "status", "processes", A, B, PAGE)
+    assert (status.returncode, status.stdout.split()) == (0, "processes 2 green, 1 skipped skipped: b".split())
+    assert project.python(TESTS / "results.py", "todo", "processes", A, B, PAGE).stdout.split() == [B]
+
+
 def test_a_change_during_a_stage_leaves_it_stale(project):
     def run_stage(change):
         project.python(TESTS / "results.py", "begin", "unit")
