@@ -5,14 +5,12 @@ import sys
 import threading
 from typing import Any
 
+import verbs
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Transport, for_each, printable
 
 LINE_BYTES = 1 << 20
-DISRUPTIVE = ("poweroff", "reboot", "halt", "drain", "stop", "restart", "kill")
-ONLY_ONCE = ("apply", "fill", "site add", "site remove", "lease move", "fence confirm", "fence discard", "database load", "database dump",
-             "database upgrade", "certificate put", "certificate remove", "certificate renew", "verify repair")
 
 
 def parse_json(line: str) -> Any:
@@ -72,9 +70,10 @@ def collect(transport: Transport, words: list[str], output: Output) -> int:
 
 
 def run(transport: Transport, command: Command) -> int:
-    if command.verb in ONLY_ONCE or command.action in ONLY_ONCE:
+    row = verbs.find(command) or verbs.Row()
+    if row.once or row.asks:
         raise UsageError("this command runs on one node only: leave out --node=all")
-    if command.verb in DISRUPTIVE and not command.has("--yes"):
+    if row.disrupts and not command.has("--yes"):
         raise UsageError(f"{command.verb} on all nodes at once can take all sites offline; --yes does it")
     words = [word for word in command.words if word != "--yes"]
     nodes = transport.cluster.vms

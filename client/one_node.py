@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import IO
 
 import ustar
+import verbs
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Transport, exit_code
@@ -21,8 +22,6 @@ from transport import Transport, exit_code
 SMALL_BYTES = 1 << 20  # services/operation/operator/serve.c
 BLOCK_BYTES = 1 << 16
 COMPRESSED = (b"\x1f\x8b", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"BZh", b"PK\x03\x04")
-ASKS = ("apply", "site add", "site remove", "site rename", "site clone", "site purge", "restore", "fence confirm", "fence discard",
-        "database upgrade", "verify repair")
 
 
 @dataclasses.dataclass
@@ -78,7 +77,7 @@ def split_files(command: Command, first: int) -> tuple[list[str], list[str]]:
 
 def prepare(command: Command) -> Request:
     request, count = Request(command.words), len(command.arguments)
-    request.terminal = (command.verb in ASKS or command.action in ASKS) and not command.has("--yes") and sys.stdin.isatty()
+    request.terminal = sys.stdin.isatty() and not command.has("--yes") and (verbs.find(command) or verbs.Row()).asks
     if command.verb == "apply" and count == 1:
         words, [path] = split_files(command, 0)
         request.words, request.data = [*words, "-"], read(path) if path == "-" else settings_archive(pathlib.Path(path))

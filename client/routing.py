@@ -1,13 +1,11 @@
 """Chooses the node for a command that names none."""
 
 import concurrent.futures
-import json
-import os
-import subprocess
 import sys
 import threading
 import time
 
+import verbs
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Rejected, Transport, Unreachable, for_each
@@ -52,22 +50,11 @@ def first_ready(transport: Transport, nodes: list[Node], service: str | None) ->
     raise kind("\n".join(sorted(map(str, errors))))
 
 
-def row_of(command: Command) -> dict[str, str]:
-    """In the program's table of verbs (src/cli/verbs.h)."""
-    def ask(word: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([os.environ["SUPERVISOR"], "help", word], capture_output=True, text=True, check=False)
-
-    rows: list[dict[str, str]] = [row for row in json.loads(ask("--json").stdout) if row["verb"] == command.verb]
-    if not rows:
-        raise UsageError(ask(command.verb).stderr.removeprefix("supervisor: ") or f"unknown verb {command.verb}")
-    return next((row for row in rows if row["usage"].split()[:1] == command.arguments[:1]), rows[0])
-
-
 def choose(transport: Transport, command: Command) -> Node:
-    cluster, row = transport.cluster, row_of(command)
+    cluster, row = transport.cluster, verbs.require(command)
     data = [node for node in cluster.vms if node.role == "data"]
-    named = [argument for word, argument in zip(row["usage"].split(), command.arguments) if word.strip("[]") == "NODE"]
-    match row["node"]:
+    named = [argument for word, argument in zip(row.usage.split(), command.arguments) if word.strip("[]") == "NODE"]
+    match row.node:
         case "any":
             try:
                 return first_ready(transport, data, None)  # they are the least exposed
@@ -76,9 +63,9 @@ def choose(transport: Transport, command: Command) -> Node:
                     raise
                 return first_ready(transport, cluster.vms, None)
         case "data" | "php":
-            return first_ready(transport, [node for node in cluster.vms if node.role == row["node"]], row["service"])
+            return first_ready(transport, [node for node in cluster.vms if node.role == row.node], row.service)
         case "operator":
-            return first_ready(transport, [node for node in data if node.operates] or data, row["service"])
+            return first_ready(transport, [node for node in data if node.operates] or data, row.service)
         case "named" if named:
             return cluster.node(named[0])
     raise UsageError(f"{command.verb} needs --node=NODE; the nodes are: {' '.join(node.name for node in cluster.nodes)}")

@@ -32,9 +32,11 @@ static const struct verb first_verbs[] = {
 	{"lease", cmd_lease, "", "show which node holds each service address", .role = VERB_READ,
 	 .node = "any"},
 	{"lease", cmd_lease, "move LEASE [NODE] [--no-wait]",
-	 "move a service address to another node", .role = VERB_OPERATE, .node = "operator"},
+	 "move a service address to another node", .role = VERB_OPERATE, .node = "operator",
+	 .spread = VERB_ONCE},
 	{"drain", cmd_drain, "[NODE] [--force] [--no-wait]",
-	 "move all work off a node before it stops", .role = VERB_OPERATE, .node = "named"},
+	 "move all work off a node before it stops", .role = VERB_OPERATE, .node = "named",
+	 .spread = VERB_DISRUPTS},
 	{"undrain", cmd_drain, "[NODE] [--no-wait]", "return a drained node to service",
 	 .role = VERB_OPERATE, .node = "named"},
 	{"timers", cmd_timers, "[DIR]", "show the failover timers and their rules",
@@ -42,9 +44,9 @@ static const struct verb first_verbs[] = {
 	{"start", cmd_operate, "SERVICE... [--force] [--no-wait]",
 	 "start a service and what it requires", .role = VERB_OPERATE},
 	{"stop", cmd_operate, "SERVICE... [--force] [--no-wait]",
-	 "stop a service; --force: dependents too", .role = VERB_OPERATE},
+	 "stop a service; --force: dependents too", .role = VERB_OPERATE, .spread = VERB_DISRUPTS},
 	{"restart", cmd_operate, "SERVICE... [--force] [--no-wait]",
-	 "stop a service, then start it", .role = VERB_OPERATE},
+	 "stop a service, then start it", .role = VERB_OPERATE, .spread = VERB_DISRUPTS},
 	{"reload", cmd_reload, "[SERVICE] [--no-wait]",
 	 "apply changed files, or reload one service", .role = VERB_OPERATE},
 	{"reload", cmd_reload, "--check [FILE|DIR]", "show what a reload would change",
@@ -52,7 +54,7 @@ static const struct verb first_verbs[] = {
 	{"scale", cmd_scale, "SERVICE N|--default [--no-wait]", "resize a pool until the next boot",
 	 .role = VERB_OPERATE},
 	{"kill", cmd_kill, "SERVICE [SIGNAL]", "send a signal to its processes (TERM)",
-	 .role = VERB_OPERATE},
+	 .role = VERB_OPERATE, .spread = VERB_DISRUPTS},
 	{"log", cmd_log, "SERVICE [--follow] [--lines=N] [--since=TIME] [--grep=PATTERN]",
 	 "show the output of a service", .role = VERB_READ},
 	{0},
@@ -61,10 +63,12 @@ static const struct verb first_verbs[] = {
 static const struct verb last_verbs[] = {
 	{"learn", cmd_learn, "SERVICE [SECONDS] [--force]", "record the system calls of a service",
 	 .role = VERB_ADMIN},
-	{"poweroff", cmd_shut_down, "", "stop all services, then power off", .role = VERB_OPERATE},
+	{"poweroff", cmd_shut_down, "", "stop all services, then power off", .role = VERB_OPERATE,
+	 .spread = VERB_DISRUPTS},
 	{"reboot", cmd_shut_down, "[--kexec]", "stop all services, then reboot",
-	 .role = VERB_OPERATE},
-	{"halt", cmd_shut_down, "", "stop all services, then halt", .role = VERB_OPERATE},
+	 .role = VERB_OPERATE, .spread = VERB_DISRUPTS},
+	{"halt", cmd_shut_down, "", "stop all services, then halt", .role = VERB_OPERATE,
+	 .spread = VERB_DISRUPTS},
 	{"check", cmd_check, "[DIR] [--profile=NAME] [--node=NAME] [--accounts=DIR]",
 	 "check a configuration for errors", .role = VERB_ADMIN},
 	{"audit", cmd_audit,
@@ -237,6 +241,8 @@ static void json_row(bool *first, const struct verb *row)
 	json_string(first, "help", row->help);
 	json_string(first, "node", row->node ? row->node : "");
 	json_string(first, "service", row->service ? row->service : "");
+	json_bool(first, "once", row->spread == VERB_ONCE);
+	json_bool(first, "disrupts", row->spread == VERB_DISRUPTS);
 	json_open(first, "options", '[');
 	for (size_t i = 0; option_at(i); i++)
 		if (option_is_in(option_at(i), row->usage))

@@ -14,6 +14,13 @@ enum { EXIT_FINE = 0, EXIT_NO = 1, EXIT_USAGE = 2 };
 /* Which operator may use a row over SSH. VERB_LOCAL: none, because it starts another program. */
 enum verb_role { VERB_ADMIN, VERB_READ, VERB_OPERATE, VERB_LOCAL };
 
+/* What `supervisor -H --node=all` does with a row. A row with --yes asks, so it is VERB_ONCE too. */
+enum verb_spread {
+	VERB_EVERYWHERE,
+	VERB_ONCE,     /* it is refused */
+	VERB_DISRUPTS, /* it needs --yes */
+};
+
 struct verb {
 	const char *name; /* NULL behind the last; "": the supervising process's own options */
 	int (*run)(int argc, char **argv);
@@ -26,6 +33,7 @@ struct verb {
 	 */
 	const char *node;
 	const char *service; /* must be ready on that node; may be NULL */
+	enum verb_spread spread;
 };
 
 /* One that can be used in several ways has as many rows, one behind the other; this is the first.

@@ -135,6 +135,7 @@ def test_all_nodes_respond_in_the_order_of_the_file(cluster):
 
 @pytest.mark.parametrize("words, message", [
     ("--node=all poweroff", "can take all sites offline"), ("--node=all site add b.example --yes", "one node only"),
+    ("--node=all site rename a.example b.example --yes", "one node only"), ("--node=all database dump a.example", "one node only"),
     ("reboot", "needs --node"), ("--node=php9 status", "expected one of: data1"), ("--node", "needs a name"), ("", "expected a verb"),
     ("status --clustre", "found --clustre"), ("-H other status", "known clusters: testing"), ("statsu", "did you mean status"),
 ])

@@ -15,7 +15,8 @@ static const struct key keys[] = {
 
 static const struct verb verbs[] = {
 	{"fill", cmd_fill, "SITE[/PATH] [FILE|DIR] [--replace] [--link=NAME]",
-	 "copy files into a site", .role = VERB_ADMIN, .node = "data", .service = "share-files"},
+	 "copy files into a site", .role = VERB_ADMIN, .node = "data", .service = "share-files",
+	 .spread = VERB_ONCE},
 	{0},
 };
 

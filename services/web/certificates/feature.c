@@ -129,11 +129,11 @@ static const struct verb verbs[] = {
 	 .role = VERB_READ, .node = "data", .service = "certificates"},
 	{"certificate", cmd_certificate, "put SITE [FILE...]",
 	 "install your own key and certificate chain", .role = VERB_ADMIN, .node = "data",
-	 .service = "certificates"},
+	 .service = "certificates", .spread = VERB_ONCE},
 	{"certificate", cmd_certificate, "remove SITE", "remove your own certificate",
-	 .role = VERB_ADMIN, .node = "data", .service = "certificates"},
+	 .role = VERB_ADMIN, .node = "data", .service = "certificates", .spread = VERB_ONCE},
 	{"certificate", cmd_certificate, "renew SITE", "get a new key and certificate now",
-	 .role = VERB_ADMIN, .node = "data", .service = "certificates"},
+	 .role = VERB_ADMIN, .node = "data", .service = "certificates", .spread = VERB_ONCE},
 	{0},
 };
 
