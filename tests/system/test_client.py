@@ -228,7 +228,9 @@ def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
 
     before = cluster.run("config").stdout
     assert "--yes applies it" in cluster.run("site", "add", "b.example", code=1).stderr
-    assert "+ names = x.example y.example" in cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes").stdout
+    added = cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes")
+    assert "+ names = x.example y.example" in added.stdout and "if applied" not in added.stderr
+    assert "was added, but cannot be filled yet" in added.stderr and " fill " not in added.stdout, "these nodes make no directories"
     cluster.wait_sites("a.example", "b.example")
     (cluster.data / "b.example").mkdir()
     os.chown(cluster.data / "b.example", users()["b.example"], 0)

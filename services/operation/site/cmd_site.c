@@ -141,13 +141,18 @@ static int add_and_wait(const struct client_options *options)
 		site = cluster_find_share(cluster, name);
 	if (!site)
 		return code;
-	if (!wait_for_site(options, site))
-		log_warnx("warning: %s cannot be filled yet; see `supervisor why`", site->name);
+	const bool ready = wait_for_site(options, site);
 	snprintf(line, sizeof(line), "its URL is https://%s/", site->host);
 	answer_line(line);
 	snprintf(line, sizeof(line), "next: supervisor -H %s fill %s DIRECTORY", cluster->name,
 		 site->name);
-	answer_line(line);
+	if (ready)
+		answer_line(line);
+	else
+		log_warnx("warning: %s was added, but cannot be filled yet; see `supervisor -H %s "
+			  "why`",
+			  site->name, cluster->name);
+	/* In both cases: scripts take any other code to mean that nothing was added. */
 	return EXIT_FINE;
 }
 
