@@ -247,7 +247,7 @@ def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
     (["add", "c.example]\nuser = 1001\n[site d.example"], "expected a host name"),
     (["add", "c.example", "quota=1G\n[site d.example]"], "on one line"), (["add", "c.example", "names=d.example \\ "], "on one line"),
     (["add", "c.example", "database"], "KEY=VALUE"), (["add", "c.example", "uplod=1M"], 'did you mean "upload"'),
-    (["remove", "data1"], "there is no site data1"),
+    (["add", "c.example", "upload=1M, if applied: 2M"], 'upload: found "1M, if applied: 2M"'), (["remove", "data1"], "there is no site data1"),
 ])
 def test_a_wrong_edit_changes_nothing(cluster, words, message):
     done = cluster.nodes["data1"].ctl("site", *words, "--yes")

@@ -52,7 +52,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct settings_apply *app
 /* What a node would do, on one line: he who decides may want to know what starts anew. */
 static void say_plan(struct settings_apply *apply, const char *node, const char *text)
 {
-	char line[TEXT_BYTES - NAME_BYTES - 8];
+	char line[TEXT_BYTES - NAME_BYTES - 16], plan[TEXT_BYTES];
 	size_t used = 0;
 
 	while (strncmp(text, PLACE_WARNING, strlen(PLACE_WARNING)) == 0) {
@@ -69,7 +69,8 @@ static void say_plan(struct settings_apply *apply, const char *node, const char 
 		}
 	}
 	line[used] = '\0';
-	say(apply, "%s" SETTINGS_PLAN "%s", node, used > 0 ? line : "nothing to do");
+	snprintf(plan, sizeof(plan), "%s, if applied: %s", node, used > 0 ? line : "nothing to do");
+	tell(apply, SETTINGS_PLAN, true, plan);
 }
 
 /* A line of it for each of the text's. */

@@ -290,9 +290,9 @@ static int follow(const struct client_options *options, struct channel *channel)
 	while (receive(channel, &message)) {
 		snprintf(text, sizeof(text), "%.*s", (int)message.bytes,
 			 (const char *)message.data);
-		if (message.type == SETTINGS_LINE) {
-			if (!options->brief || !strstr(text, SETTINGS_PLAN))
-				fprintf(stderr, "%s\n", text);
+		if (message.type == SETTINGS_LINE ||
+		    (message.type == SETTINGS_PLAN && !options->brief)) {
+			fprintf(stderr, "%s\n", text);
 		} else if (message.type == SETTINGS_ASK) {
 			if (!options->yes && !confirm("All nodes would take this. Apply it?",
 						      "not applied", "--yes applies it"))

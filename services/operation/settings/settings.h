@@ -33,11 +33,11 @@ enum settings_message {
 	SETTINGS_LINE, /* data: a text, to be shown */
 	SETTINGS_ASK,  /* all nodes would take it: GO or hang up */
 	SETTINGS_END,  /* good; data: a text */
+	SETTINGS_PLAN, /* data: a text, what a node would start and stop */
 };
 
-#define SETTINGS_PLAN	     ", if applied: " /* in a line, between a node and what it would do */
-#define SETTINGS_SOCKET	     "settings"	      /* below the supervising process's run directory */
-#define SETTINGS_SERVERS_MAX 4		      /* there are two data nodes */
+#define SETTINGS_SOCKET	     "settings" /* below the supervising process's run directory */
+#define SETTINGS_SERVERS_MAX 4		/* there are two data nodes */
 #define SETTINGS_POLL_MAX    (CLUSTER_NODES_MAX + SETTINGS_SERVERS_MAX + 8)
 
 /* The node at the other end. */
