@@ -106,6 +106,7 @@ def read_summary(cluster_file: str, shown_as: str) -> dict[str, Any]:
     summary: dict[str, Any] = json.loads(parsed.stdout)
     if parsed.returncode != 0:
         raise ClientError(summary["error"].replace(cluster_file, shown_as))
+    summary["new_site_error"] = summary["new_site_error"].replace(cluster_file, shown_as)
     if not summary["operator_port"]:
         raise ClientError(f"{shown_as}: found no operator-key, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
     return summary
@@ -127,7 +128,7 @@ def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, 
         raise ClientError(f"{source}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
     folder.mkdir(0o700, parents=True, exist_ok=True)
     replace(pinned, "".join(f"{name} {keys[name]}\n" for name in vms))
-    kept = {key: value for key, value in summary.items() if key not in ("text", "host_warnings")}
+    kept = {key: value for key, value in summary.items() if key not in ("text", "host_warnings", "new_site", "new_site_error")}
     replace(folder / "cluster.json", json.dumps(kept, indent=1) + "\n")
     return load(str(folder))
 

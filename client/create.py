@@ -45,6 +45,18 @@ def read_order(path: str, restores: bool = False) -> machines_file.Order:
     return order
 
 
+def render(path: str, order: machines_file.Order, database: bool) -> str:
+    """The checked cluster file."""
+    text = machines_file.render(order, database)
+    if not order.sites:
+        summary = clusters.summarize(text, path)
+        if summary["new_site_error"]:
+            raise ClientError(summary["new_site_error"])
+        text += machines_file.first_site(summary["new_site"], database)
+    clusters.summarize(text, path)
+    return text
+
+
 def check(path: str, order: machines_file.Order, database: bool) -> str:
     """Before the machines are examined, they get made-up addresses."""
     machines = [dataclasses.replace(with_trial_keys(one), endpoint=one.endpoint or f"192.0.2.{number}", cards=one.cards or ["any dhcp"])
@@ -52,9 +64,7 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
     for first, second in itertools.combinations(machines, 2):
         if not order.vms and (first.host == second.host or first.endpoint == second.endpoint):
             raise ClientError(f"{path}: found {first.host} for both {first.name} and {second.name}, expected a machine for each node")
-    text = machines_file.render(dataclasses.replace(order, machines=machines), database)
-    clusters.summarize(text, path)
-    return text
+    return render(path, dataclasses.replace(order, machines=machines), database)
 
 
 def next_steps(order: machines_file.Order) -> str:
@@ -93,7 +103,7 @@ def run(command: Command, path: str) -> str:
     confirm(command, question)
 
     installation.write_disks(operator_keys)
-    text = re.sub(r"\n{3,}", "\n\n", machines_file.render(order, database))
+    text = re.sub(r"\n{3,}", "\n\n", render(path, order, database))
     if backup:
         installation.join(rebuild.first_settings(text), backup.secrets(installation.database_key))
     else:

@@ -1,8 +1,6 @@
 """The settings of a new cluster. Pure. The program's own defaults stay as they are, so that old files keep their meaning."""
 
 import collections
-import re
-import shlex
 
 import cluster_file
 
@@ -15,12 +13,6 @@ OF_SITES = {"idle-stop": "15m", "ports": "by-user", "unknown-hosts": "refuse", "
 def missing(top: str, settings: dict[str, str]) -> str:
     """Lines for the settings that `top` lacks."""
     return "".join(f"{key} = {value}\n" for key, value in settings.items() if value and not cluster_file.values(top, key))
-
-
-def new_site(top: str) -> dict[str, str]:
-    """The program reports a wrong word, with its line."""
-    words = re.findall(r'''(?:"[^"]*"|'[^']*'|[^\s,"'])+''', " ".join(cluster_file.values(cluster_file.joined(top), "new-site")))
-    return dict(cluster_file.pair(shlex.split(word + " ")[0]) for word in words)
 
 
 def added_to(text: str) -> str:

@@ -117,12 +117,17 @@ def render(order: Order, database: bool) -> str:
            "health-port": "" if order.web_address else HEALTH_PORT,
            "voters": "data1 data2 witness" if order.machines[-1].role == "witness" else "data1 data2 php1 php2 web1"}
     # The sites of a backup keep their meaning.
-    top = text = order.top + defaults.missing(order.top, defaults.OF_CLUSTER | ({} if order.sites else defaults.OF_SITES) | own)
+    text = order.top + defaults.missing(order.top, defaults.OF_CLUSTER | ({} if order.sites else defaults.OF_SITES) | own)
     for machine in order.machines:
         text = cluster_file.add_node(text, machine, network)
     for name, (number, role, prefer) in ADDRESSES.items():
         address = f"{order.web_address}/32" if name == "web" and order.web_address else f"{network[number]}/{network.prefixlen}"
         if name != "db" or database:
             text += f"[address {name}]\naddress = {address}\nrole = {role}\nprefer = {prefer}\n\n"
-    first = {"address": "nfs-a", "user": "1001", "database": "yes" * database} | defaults.new_site(top)
-    return text + (order.sites or f"[site {order.site}]\n{defaults.missing('', first)}")
+    return text + (order.sites or f"[site {order.site}]\naddress = nfs-a\nuser = 1001\n")
+
+
+def first_site(settings: list[str], database: bool) -> str:
+    """More lines for the last section of render(). `settings`: the words of `new-site`, as the program has read them."""
+    lines = "".join(f"{key.strip()} = {value.strip()}\n" for key, _, value in (word.partition("=") for word in settings))
+    return defaults.missing(lines, {"database": "yes" * database}) + lines

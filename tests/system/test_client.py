@@ -255,6 +255,11 @@ def test_a_wrong_edit_changes_nothing(cluster, words, message):
     assert cluster.config() == cluster.cluster_file()
 
 
+def test_apply_refuses_an_unknown_key_for_new_sites(cluster):
+    said = cluster.run("apply", "-", "--yes", feed="new-site = uplod=1M\n" + cluster.config(), code=1).stderr
+    assert 'not applied: cluster.conf:1: new-site: uplod: unknown key in site, did you mean "upload"' in said
+
+
 def test_removing_a_site_keeps_the_rest_of_a_file_from_windows(cluster):
     section = "\n[site b.example] # b\naddress = nfs\n# of b\nnames = x.example \\\n  y.example\n"
     rest = "\n# about c\n[share c.example]\naddress = nfs"
@@ -326,6 +331,7 @@ def test_an_open_question_gives_way_to_the_next_command(cluster):
 def test_only_an_admin_sees_tokens_and_passwords(cluster):
     """The role `read` found them in the cluster file, in the log of commands and in the events."""
     top = "Notify = http://127.0.0.1/a \\\n http://127.0.0.1/hunter2\nheartbeat = http://127.0.0.1/hunter2\n# notify = http://127.0.0.1/hunter2\n"
+    top += "new-site = php=mysqli.default_pw=hunter2\n"
     cluster.run("apply", "-", "--yes", feed=top + cluster.config() + "cron = 0 0 1 1 * php a.php hunter2\nupload = 5M # hunter2\n")
     events = pathlib.Path(f"/proc/{cluster.nodes['data1'].supervised.main_pid()}/root/run/events")
     events.mkdir(exist_ok=True)
@@ -335,7 +341,7 @@ def test_only_an_admin_sees_tokens_and_passwords(cluster):
     log = wait_for("the log", lambda: "php last.php" in (text := cluster.audit_log("data1")) and text)
     for text in (log, "".join(path.read_text() for path in events.iterdir())):
         assert "site add s.example php= header= --yes" in text and "run a.example php wp.phar ..." in text and "hunter2" not in text
-    assert cluster.run("config").stdout.count("hunter2") == 7
+    assert cluster.run("config").stdout.count("hunter2") == 8
     for key in ("read", "operate"):
         copy = cluster.run("config", key=key).stdout
         assert "upload = 5M" in copy and "hunter2" not in copy + cluster.run("config", "--json", key=key).stdout

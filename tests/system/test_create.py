@@ -61,7 +61,19 @@ def test_a_new_cluster_takes_2000_sites_and_the_manual_has_its_settings(client):
     for key, value in (client.defaults.OF_CLUSTER | client.defaults.OF_SITES).items():
         assert re.search(rf"\| `{key}` \| \[?`{value}`", (TOP / "docs/start/install.md").read_text())
     own = planned(client, EXAMPLE + 'new-site = "closed=/a /b" database=no\n')
-    assert own.endswith("user = 1001\ndatabase = no\nclosed = /a /b\n")
+    assert own.endswith("user = 1001\nclosed = /a /b\ndatabase = no\n")
+
+
+def test_the_first_site_gets_each_value_of_a_repeated_key(client):
+    text = planned(client, EXAMPLE + 'new-site = "header=X-A: 1", \\\n "header=X-B: 2"\nnew-site = quota=1G\n')
+    assert text.endswith("database = yes\nheader = X-A: 1\nheader = X-B: 2\nquota = 1G\n")
+
+
+def test_check_warns_of_an_unknown_key_for_new_sites(client, tmp_path):
+    """It is no error, because a node must boot with a file that an earlier release has accepted."""
+    (tmp_path / "cluster.conf").write_text("new-site = uplod=1M\n" + planned(client, EXAMPLE))
+    done = subprocess.run([BINARY, "check", tmp_path, f"--accounts={TOP}/image/root/common/etc"], capture_output=True, text=True)
+    assert done.returncode == 0 and 'cluster.conf:1: new-site: uplod: unknown key in site, did you mean "upload"' in done.stderr
 
 
 def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
@@ -87,6 +99,8 @@ def test_a_file_as_people_type_it_names_the_same_machines(client):
     (" 203.0.113.12", "", "data: found 1 machines, expected two"),
     ("203.0.113.32", "203.0.113.11", "for both data1 and web2"),
     ("site = example.org", "[site example.org]", "hosting.conf:5: "),
+    ("site =", "new-site = qouta=1G\nsite =", 'hosting.conf:5: new-site: qouta: unknown key in site, did you mean "quota"'),
+    ("site =", "new-site = quota=1G\nnew-site = Quota=2G\nsite =", "hosting.conf:6: new-site: quota: found a second time"),
     ("timeserver = pool.ntp.org", "gateway = 10.78.0.1", "no gateway at the top"),
 ])
 def test_a_mistake_in_the_file_is_named(client, old, new, message):

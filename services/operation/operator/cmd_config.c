@@ -6,6 +6,7 @@
 #include "services/node/network/feature.h"
 #include "services/operation/operator/feature.h"
 #include "services/operation/settings/copy.h"
+#include "services/operation/site/feature.h"
 #include "src/clusterfile/current.h"
 #include "services/node/vm/feature.h"
 #include "src/base/buffer.h"
@@ -23,7 +24,17 @@ static void print_host_warnings(const struct cluster *cluster, bool *first)
 	json_close(first, ']');
 }
 
-static void print_json(const struct cluster *cluster, const char *text)
+static void print_new_site(const struct site_settings *settings, bool *first)
+{
+	json_open(first, "new_site", '[');
+	for (size_t i = 0; i < settings->new_site.count; i++)
+		json_string(first, NULL, settings->new_site.word[i]);
+	json_close(first, ']');
+	json_string(first, "new_site_error", settings->mistake ? settings->mistake : "");
+}
+
+/* `own_file`: the caller has named the file, so it may see the secrets in `new-site`. */
+static void print_json(const struct cluster *cluster, const char *text, bool own_file)
 {
 	const struct operator_settings *settings = operator_settings(cluster);
 	bool first = true;
@@ -49,6 +60,8 @@ static void print_json(const struct cluster *cluster, const char *text)
 	}
 	json_close(&first, ']');
 	print_host_warnings(cluster, &first);
+	if (own_file)
+		print_new_site(site_settings(cluster), &first);
 	json_string(&first, "text", text);
 	json_close(&first, '}');
 }
@@ -82,7 +95,7 @@ int cmd_config(int argc, char **argv)
 	if (options.arguments == 0)
 		text = copy_for_caller(cluster, text);
 	if (options.json)
-		print_json(cluster, text);
+		print_json(cluster, text, options.arguments > 0);
 	else
 		fputs(text, stdout);
 	return EXIT_FINE;

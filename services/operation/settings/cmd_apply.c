@@ -269,7 +269,8 @@ static const char *ask_features(struct difference_text old, struct difference_te
 	const struct cluster *a =
 		old.text ? cluster_parse(&arena, "", old.text, old.size, &ignored) : NULL;
 	const struct cluster *b =
-		new.text ? cluster_parse(&arena, "", new.text, new.size, &ignored) : NULL;
+		new.text ? cluster_parse(&arena, "cluster.conf", new.text, new.size, &ignored)
+			 : NULL;
 	const char *why = NULL;
 
 	for (size_t i = 0; b && !why && features[i]; i++)

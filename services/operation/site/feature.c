@@ -1,19 +1,90 @@
 #include "services/operation/site/feature.h"
 
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
 #include "services/operation/site/site_edit.h"
 #include "src/cli/verbs.h"
-#include "src/syntax/keys.h"
+#include "src/clusterfile/sections.h"
+#include "src/syntax/values.h"
 
-static bool is_setting(const struct place *place, const char *word)
+/* Why a site's section would not take these keys, or NULL. */
+static const char *find_mistake(const struct place *place, const struct words *settings)
 {
-	return site_edit_may_be_usual(word) ||
-	       place_expected(place, word, "KEY=VALUE of a site, but not address, user or port");
+	static struct config_report report;
+	int lines[TABLE_KEYS_MAX] = {0};
+	char key[64], label[sizeof(key) + 16];
+
+	for (size_t i = 0; i < settings->count; i++) {
+		const char *setting = settings->word[i];
+		snprintf(key, sizeof(key), "%.*s", (int)strcspn(setting, " ="), setting);
+		key_spell(key);
+		snprintf(label, sizeof(label), "%s: %s", place->key, key);
+		const struct line line = {.kind = LINE_PAIR, .number = place->line, .key = key};
+		if (!key_find(section_keys(SECTION_SHARE), &line,
+			      &(struct place){&report, place->file, place->line, label}, " in site",
+			      lines))
+			return report.latest;
+	}
+	return NULL;
+}
+
+static bool set_new_site(struct parser *parser, const struct place *place, const char *value)
+{
+	struct site_settings *settings = site_settings(parser->cluster);
+	struct words words;
+
+	if (strcasecmp(value, "none") == 0 || word_is_no(value))
+		return true;
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	for (size_t i = 0; i < words.count; i++) {
+		if (!site_edit_may_be_usual(words.word[i]))
+			return place_expected(place, words.word[i],
+					      "KEY=VALUE of a site, but not address, user or port");
+		if (!cluster_add_word(parser, place, &settings->new_site, words.word[i]))
+			return false;
+	}
+	const char *mistake = settings->mistake ? NULL : find_mistake(place, &settings->new_site);
+	if (mistake &&
+	    !(settings->mistake = arena_strndup(parser->arena, mistake, strlen(mistake))))
+		return place_wrong(place, "out of memory");
+	return true;
+}
+
+static void warn(const struct cluster *cluster, struct config_report *warnings)
+{
+	if (site_settings(cluster)->mistake)
+		config_report_add(warnings, "`site add` will fail", 0, "%s",
+				  site_settings(cluster)->mistake);
+}
+
+static bool are_equal(const struct words *a, const struct words *b)
+{
+	for (size_t i = 0; a->count == b->count && i < a->count; i++)
+		if (strcmp(a->word[i], b->word[i]) != 0)
+			return false;
+	return a->count == b->count;
+}
+
+/* A mistake that the cluster has already must not block other changes, such as a restore's. */
+static const char *refuse_change(const struct cluster *old, const struct cluster *new, bool force)
+{
+	static char why[CONFIG_FINDING_BYTES];
+	const struct site_settings *settings = site_settings(new);
+
+	(void)force;
+	if (!settings->mistake ||
+	    (old && are_equal(&site_settings(old)->new_site, &settings->new_site)))
+		return NULL;
+	snprintf(why, sizeof(why), "%s", settings->mistake);
+	return why;
 }
 
 static const struct key top_keys[] = {
 	{"new-site", "`none`", "settings that `site add` writes, such as `quota=5G database=yes`",
-	 REPEATS, .at = offsetof(struct site_settings, new_site), .none = "none",
-	 .each = is_setting},
+	 REPEATS | COMMAS, .set = set_new_site},
 	{0},
 };
 
@@ -31,5 +102,7 @@ static const struct verb verbs[] = {
 
 const struct feature site_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct site_settings), NULL},
+	.warn = warn,
+	.refuse_change = refuse_change,
 	.verbs = verbs,
 };

@@ -8,6 +8,11 @@ extern const struct feature site_feature;
 
 struct site_settings {
 	struct words new_site; /* KEY=VALUE */
+	/*
+	 * NULL, or "FILE:LINE: …" about a key in `new_site`. It is no error of the file: a node must
+	 * boot with the file that it has.
+	 */
+	const char *mistake;
 };
 
 static inline struct site_settings *site_settings(const struct cluster *cluster)
