@@ -5,7 +5,7 @@ import sys
 import threading
 from typing import Any
 
-import verbs
+import tables
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Transport, for_each, printable
@@ -70,7 +70,7 @@ def collect(transport: Transport, words: list[str], output: Output) -> int:
 
 
 def run(transport: Transport, command: Command) -> int:
-    row = verbs.find(command) or verbs.Row()
+    row = tables.find(command) or tables.Row()
     if row.once or row.asks:
         raise UsageError("this command runs on one node only: leave out --node=all")
     if row.disrupts and not command.has("--yes"):

@@ -12,6 +12,7 @@ import clusters
 import images
 import machines_file
 import rebuild
+import tables
 import waiting
 from clusters import ClientError
 from command import Command
@@ -31,7 +32,7 @@ def own_key() -> str:
 
 
 def read_order(path: str, restores: bool = False) -> machines_file.Order:
-    order = machines_file.parse(path, pathlib.Path(path).read_text("utf-8-sig", "replace"), not restores)
+    order = machines_file.parse(path, machines_file.decode(pathlib.Path(path).read_bytes()), tables.top_keys(), not restores)
     if not any(key.lower().startswith("admin") for key in cluster_file.values(order.top, "operator-key")):
         order.top += f"operator-key = admin {own_key()}\n"
     if restores:  # the backup has the secrets

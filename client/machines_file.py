@@ -1,8 +1,11 @@
 """The short file of `cluster create`, and the cluster file that it stands for. Pure."""
 
+import codecs
 import dataclasses
+import difflib
 import ipaddress
 import re
+from collections.abc import Collection, Iterator
 
 import cluster_file
 import defaults
@@ -14,6 +17,11 @@ from vm_plan import VmPlan
 ROLES = ("data", "php", "web")
 LISTS = (*ROLES, "hosts", "witness")
 HOST = re.compile(r"(?:root@)?([A-Za-z0-9][A-Za-z0-9._-]*)")
+# The resolver takes such a name for an address: 203.0.113.021 is .17, and 203.0.21 is 203.0.0.21.
+NUMERIC = re.compile(r"(?i)(.*\.)?([0-9]+|0x[0-9a-f]+)\.?")
+# Keys with one value: its form, and what a message expects.
+SINGLE = {"cluster": ("[a-z0-9]([a-z0-9.-]{0,14}[a-z0-9-])?", "one name of at most 16 of a-z 0-9 . -, such as hosting"),
+          "site": (r"[\w.-]+", "one host name, such as example.org"), "web-address": ("[0-9.]+", "one IPv4 address, such as 203.0.113.80")}
 HEALTH_PORT = "7980"
 # Name: the last byte, the role, and the preferred node.
 ADDRESSES = {"web": (100, "web", "web1"), "nfs-a": (101, "data", "data1"), "nfs-b": (102, "data", "data2"), "db": (103, "data", "data2")}
@@ -30,23 +38,58 @@ class Order:
     sites: str = ""  # sections, instead of one for `site`
 
 
+def decode(data: bytes) -> str:
+    """Windows saves UTF-16 with a mark, and some editors without one."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", "replace")
+    return data.decode({0: "utf-16-be", 1: "utf-16-le"}.get(data.find(0), "utf-8-sig"), "replace")
+
+
+def address(word: str) -> str:
+    try:
+        return str(ipaddress.IPv4Address(word))
+    except ValueError:
+        raise ClientError(f'found "{word}", expected an IPv4 address: four numbers up to 255, without leading zeros') from None
+
+
 def host(word: str) -> str:
     if not (found := HOST.fullmatch(word)):
         raise ClientError(f'found "{word}", expected an IPv4 address or a host name, optionally after root@')
-    return found[1]
+    return address(found[1]) if NUMERIC.fullmatch(found[1]) else found[1]
 
 
 def words_of(key: str, value: str) -> list[str]:
-    words = [word.strip("\"'“”") for word in re.split(r"[\s,;]+", value) if word]
+    # A semicolon may part two machines. The words of a comment must not become machines, which are erased.
+    if found := re.search(r"\s(;.*)", value) or re.search(r"\..*(;\s*[^\s,;.]+([\s,].*)?)$", value):
+        raise ClientError(f'found "{found[1]}", expected # before a comment, and blanks between values')
+    words = [word.strip("\"'“”‘’") for word in re.split(r"[\s,;]+", value) if word]
     if key in vm_plan.DEFAULTS:
         return [vm_plan.checked(key, " ".join(words))]
     if key in LISTS:
         return [host(word) for word in words]
-    form, example = {"cluster": ("[a-z0-9][a-z0-9.-]{0,15}", "hosting"), "site": (r"[\w.-]+", "example.org"),
-                     "web-address": (r"(\d+\.){3}\d+", "203.0.113.80")}[key]
+    form, expected = SINGLE[key]
     if len(words) != 1 or not re.fullmatch(form, words[0]):
-        raise ClientError(f'found "{value}", expected one value such as {example}')
-    return words
+        raise ClientError(f'found "{value}", expected {expected}')
+    return [address(words[0]) if key == "web-address" else words[0].removesuffix(".")]
+
+
+def logical_lines(text: str) -> Iterator[tuple[int, str, str]]:
+    """Each one's number, its content and its text. As in src/syntax/lines.h, a backslash ties a line to the next that is no comment."""
+    first, content, typed = 1, "", ""
+    for number, line in enumerate(re.split(r"\r\n?|\n", text.rstrip() + "\n"), 1):
+        bare = re.sub(r"""("[^"]*"|'[^']*')|(^|\s)#.*""", r"\1", line).strip()
+        content, typed = f"{content} {bare}".removesuffix("\\").strip(), f"{typed}{line}\n"
+        if not bare.endswith("\\") and not (content and line.lstrip().startswith("#")):
+            yield first, content, typed
+            first, content, typed = number + 1, "", ""
+
+
+def require_known(line: str, key: str, known: Collection[str]) -> None:
+    if not re.match(r"[\w-]+\s*=", line):
+        raise ClientError(f'found "{line[:60]}", expected KEY = VALUE, or # before a comment')
+    if key not in known:
+        hints = difflib.get_close_matches(key, known, 1)
+        raise ClientError(f"{key}: unknown key in the top" + "".join(f', did you mean "{hint}"?' for hint in hints))
 
 
 def rented_machines(own: dict[str, list[str]]) -> list[Machine]:
@@ -73,25 +116,38 @@ def virtual_machines(own: dict[str, list[str]], vms: VmPlan) -> list[Machine]:
     return machines
 
 
-def parse(path: str, text: str, needs_site: bool = True) -> Order:
+def take_line(own: dict[str, list[str]], key: str, value: str) -> None:
+    try:
+        if key in ("network", "database"):
+            raise ClientError("expected no such line: `cluster create` writes it")
+        if "hosts" in own and key in ROLES:
+            raise ClientError("expected either rented machines or `hosts`, not both")
+        if key not in LISTS and own.get(key):
+            raise ClientError("found it a second time, expected once")
+        if key in own:
+            own[key] += words_of(key, value)
+    except ClientError as error:
+        raise ClientError(f"{key}: {error}") from None
+
+
+def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = True) -> Order:
+    """`top_keys`: those of the top of the cluster file."""
     virtual = bool(cluster_file.values(text, "hosts"))
     keys = ("hosts", *vm_plan.DEFAULTS) if virtual else ROLES
-    own: dict[str, list[str]] = {key: [] for key in ("cluster", "site", "web-address", "witness", *keys)}
-    top = ""
-    for number, line in enumerate(text.splitlines(), 1):
+    own: dict[str, list[str]] = {key: [] for key in (*SINGLE, "witness", *keys)}
+    top, places = "", {}
+    for number, line, typed in logical_lines(text):
         key, value = cluster_file.pair(line)
+        places[key] = f"{path}:{number}"
         try:
-            if key.startswith("[") or key in ("network", "database"):
-                raise ClientError("expected no such line: `cluster create` writes it, and `site add` adds more sites")
-            if virtual and key in ROLES:
-                raise ClientError("expected either rented machines or `hosts`, not both")
-            if key not in LISTS and own.get(key):
-                raise ClientError("found it a second time, expected once")
-            if key in own:
-                own[key] += words_of(key, value)
+            if key.startswith("["):
+                raise ClientError(f'found "{line}", expected no section: `site add` adds more sites')
+            take_line(own, key, value)
+            if line:
+                require_known(line, key, [*own, *top_keys])
         except ClientError as error:
-            raise ClientError(f"{path}:{number}: {key}: {error}") from None
-        top += "\n" if key in own and key != "cluster" else line + "\n"
+            raise ClientError(f"{places[key]}: {error}") from None
+        top += (f"cluster = {own[key][0]}" if key == "cluster" else "") + "\n" * typed.count("\n") if key in own else typed
     settings = {key: "".join(own[key]) or default for key, default in vm_plan.DEFAULTS.items() if virtual}
     vms = VmPlan("".join(own["cluster"]), settings) if virtual else None
     try:
@@ -100,7 +156,7 @@ def parse(path: str, text: str, needs_site: bool = True) -> Order:
                 raise ClientError(f'found no key "{key}", expected one')
         machines = virtual_machines(own, vms) if vms else rented_machines(own)
     except ClientError as error:
-        raise ClientError(f"{path}: {error}") from None
+        raise ClientError(f"{places.get(str(error).partition(':')[0], path)}: {error}") from None  # it may begin with a key
     return Order(own["cluster"][0], "".join(own["site"]), "".join(own["web-address"]), machines, top, vms)
 
 

@@ -13,8 +13,8 @@ import zlib
 from collections.abc import Iterator
 from typing import IO
 
+import tables
 import ustar
-import verbs
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Transport, exit_code
@@ -77,7 +77,7 @@ def split_files(command: Command, first: int) -> tuple[list[str], list[str]]:
 
 def prepare(command: Command) -> Request:
     request, count = Request(command.words), len(command.arguments)
-    request.terminal = sys.stdin.isatty() and not command.has("--yes") and (verbs.find(command) or verbs.Row()).asks
+    request.terminal = sys.stdin.isatty() and not command.has("--yes") and (tables.find(command) or tables.Row()).asks
     if command.verb == "apply" and count == 1:
         words, [path] = split_files(command, 0)
         request.words, request.data = [*words, "-"], read(path) if path == "-" else settings_archive(pathlib.Path(path))

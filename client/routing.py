@@ -5,7 +5,7 @@ import sys
 import threading
 import time
 
-import verbs
+import tables
 from clusters import ClientError, Node, UsageError
 from command import Command
 from transport import Rejected, Transport, Unreachable, for_each
@@ -51,7 +51,7 @@ def first_ready(transport: Transport, nodes: list[Node], service: str | None) ->
 
 
 def choose(transport: Transport, command: Command) -> Node:
-    cluster, row = transport.cluster, verbs.require(command)
+    cluster, row = transport.cluster, tables.require(command)
     data = [node for node in cluster.vms if node.role == "data"]
     named = [argument for word, argument in zip(row.usage.split(), command.arguments) if word.strip("[]") == "NODE"]
     match row.node:

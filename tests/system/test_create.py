@@ -89,14 +89,40 @@ def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
 def test_a_file_as_people_type_it_names_the_same_machines(client):
     typed = "\ufeff" + EXAMPLE.replace("data = 203.0.113.11 ", "Data=root@203.0.113.11,  # first\n  data = ").replace("\n", "\r\n")
     planned(client, typed)
-    assert client.create.read_order("hosting.conf").machines == client.machines_file.parse("", EXAMPLE).machines
+    assert client.create.read_order("hosting.conf").machines == client.machines_file.parse("", EXAMPLE, client.tables.top_keys()).machines
+
+
+@pytest.mark.parametrize("saved", [
+    EXAMPLE.encode("utf-16"), EXAMPLE.encode("utf-16-le"), EXAMPLE.encode("utf-16-be"), EXAMPLE.replace("\n", "\r").encode(),
+    (EXAMPLE + "# f\xfcr M\xfcller").encode("latin-1"), EXAMPLE.replace(".21 ", ".21 \\ # one\n# two\n  ").encode(),
+    EXAMPLE.replace(".22", ".22 # \\").encode(), EXAMPLE.replace(".21 ", ".21; ").encode(),
+    EXAMPLE.replace("example.org", "example.org.").encode(), EXAMPLE.replace("= hosting", "= hosting;").encode(),
+], ids=["utf-16", "little-endian", "big-endian", "cr", "latin-1", "tied", "not tied", "semicolon", "dot", "ending"])
+def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
+    def meaning(data):
+        (tmp_path / "hosting.conf").write_bytes(data)
+        order = client.create.read_order("hosting.conf")
+        return order.machines, order.site, client.clusters.summarize(client.create.check("hosting.conf", order, True), "")["cluster"]
+
+    assert meaning(saved) == meaning(EXAMPLE.encode())
 
 
 @pytest.mark.parametrize("old, new, message", [
     ("timeserver", "timesever", 'hosting.conf:6: timesever: unknown key in the top, did you mean "timeserver"'),
     ("203.0.113.21", "-oProxyCommand=x", 'hosting.conf:3: php: found "-oProxyCommand=x"'),
     ("= hosting", "= ../x", 'hosting.conf:1: cluster: found "../x"'),
-    (" 203.0.113.12", "", "data: found 1 machines, expected two"),
+    (" 203.0.113.12", "", "hosting.conf:2: data: found 1 machines, expected two"),
+    *((" 203.0.113.21", f" {typed}", f'hosting.conf:3: php: found "{typed}", expected an IPv4 address: four numbers')
+      for typed in ("203.0.113.021", "203.0.21", "203.0.113.0x15", "203.0.113.321", "3405803797")),
+    ("site =", "web-address = 203.0.113.080\nsite =", 'hosting.conf:5: web-address: found "203.0.113.080"'),
+    *((".22", f".22{typed}", f'hosting.conf:3: php: found "{typed.strip()}", expected # before a comment')
+      for typed in (" ; new ones", "; new ones", " ;203.0.113.23")),
+    *(("= hosting", f"= {typed}", f'hosting.conf:1: cluster: found "{typed}", expected one name of at most 16 of a-z')
+      for typed in ("mueller-webhosting", "Hosting", "hosting.")),
+    ("cluster =", "cluster:", 'hosting.conf:1: found "cluster: hosting", expected KEY = VALUE'),
+    (".21 ", ".21\n  ", 'hosting.conf:4: found "203.0.113.22", expected KEY = VALUE'),
+    ("web =", "wbe =", 'hosting.conf:4: wbe: unknown key in the top, did you mean "web"'),
+    ("data =", "data1 =", 'hosting.conf:2: data1: unknown key in the top, did you mean "data"'),
     ("203.0.113.32", "203.0.113.11", "for both data1 and web2"),
     ("site = example.org", "[site example.org]", "hosting.conf:5: "),
     ("site =", "new-site = qouta=1G\nsite =", 'hosting.conf:5: new-site: qouta: unknown key in site, did you mean "quota"'),

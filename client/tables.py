@@ -1,4 +1,4 @@
-"""The program's table of verbs (src/cli/verbs.h)."""
+"""What the program's tables say about its verbs (src/cli/verbs.h) and keys."""
 
 import dataclasses
 import json
@@ -19,8 +19,8 @@ class Row:
     disrupts: bool = False
 
 
-def ask_help(word: str) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([os.environ["SUPERVISOR"], "help", word], capture_output=True, text=True, check=False)
+def ask_help(*words: str) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run([os.environ["SUPERVISOR"], "help", *words], capture_output=True, encoding="utf-8", check=False)
 
 
 def find(command: Command) -> Row | None:
@@ -34,3 +34,8 @@ def require(command: Command) -> Row:
     if not (row := find(command)):
         raise UsageError(ask_help(command.verb).stderr.removeprefix("supervisor: ") or f"unknown verb {command.verb}")
     return row
+
+
+def top_keys() -> list[str]:
+    """Of the top of the cluster file."""
+    return [row["key"] for row in json.loads(ask_help("keys", "--json").stdout) if row["where"] == "cluster.conf"]
