@@ -47,8 +47,12 @@ class Machine:
         return "".join([*(f"operator-key = {key}\n" for key in operator_keys), *(f"card = {card}\n" for card in self.cards)])
 
     def data_mib(self, image: Image) -> int:
-        """sfdisk aligns both ends of the partition to a MiB, and the table has a copy at the disk's end."""
-        return int((self.data_disk or self.system_disk)["bytes"] - 33 * 512) // MIB - (1 if self.data_disk else image.disk_mib - 1)
+        return room_mib(self.data_disk) if self.data_disk else room_mib(self.system_disk, image)
+
+
+def room_mib(disk: Disk, image: Image | None = None) -> int:
+    """Of the data partition, on a disk with or without the image. sfdisk aligns both ends to a MiB, and the table has a copy at the disk's end."""
+    return int(disk["bytes"] - 34 * 512) // MIB - (image.disk_mib - 1 if image else 1)
 
 
 def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Image, data_mib: int = 0) -> None:
@@ -63,11 +67,11 @@ def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Im
     if old := [disk["name"] for disk in facts["disks"] if disk["content"] in ("system", "data") and disk["name"] != system]:
         raise machine.error(f"found a disk of another node, {old[0]}: detach it")
     data_mib = max(data_mib, DATA_MIB[machine.role])
-    empty = [disk for disk in disks.values() if data_mib and disk["content"] == "empty" and disk["bytes"] // MIB - 2 >= data_mib]
+    empty = [disk for disk in disks.values() if data_mib and disk["content"] == "empty" and room_mib(disk) >= data_mib]
     machine.data_disk = max(empty, key=lambda disk: disk["bytes"], default={})
-    needed = image.disk_mib + (0 if machine.data_disk else data_mib)
-    if machine.system_disk["bytes"] // MIB < needed:
-        raise machine.error(f"found {machine.system_disk['bytes'] // MIB} MiB on {system}, expected {needed} or more for the role {machine.role}")
+    found_mib, rest_mib = machine.system_disk["bytes"] // MIB, 0 if machine.data_disk else data_mib
+    if found_mib < image.disk_mib or room_mib(machine.system_disk, image) < rest_mib:
+        raise machine.error(f"found {found_mib} MiB on {system}, expected {image.disk_mib + rest_mib} or more for the role {machine.role}")
 
 
 def recognise(machine: Machine, planned: Disk, disks: list[Disk], content: str) -> str:

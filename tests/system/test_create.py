@@ -17,6 +17,7 @@ from test_manual import TOP, blocks
 
 KEY = "operator-key = admin ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43 + "\n"
 EXAMPLE = blocks("start/install.md", "Create the cluster")[1] + KEY
+IMAGE = types.SimpleNamespace(memory_mib=0, disk_mib=2065)
 OWN = blocks("advanced/own-hosts.md", "Create the cluster")[1] + KEY
 
 
@@ -202,7 +203,7 @@ def disk(name, mib, content):
 
 
 def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_names(client):
-    machine, image = client.machine.Machine("data1", "data", "x"), types.SimpleNamespace(memory_mib=0, disk_mib=2065)
+    machine, image = client.machine.Machine("data1", "data", "x"), IMAGE
     disks = [disk("sda", 2500, "other"), disk("sdb", 2500, "other"), disk("sdc", 2500, "empty")]
     assert "found 2500 MiB on sda" in refusal(client, client.machine.choose_disks, machine, {"memory_mib": 1000, "disks": disks[:2]}, "sda", image)
     client.machine.choose_disks(machine, {"memory_mib": 1000, "disks": disks}, "sda", image)
@@ -210,6 +211,23 @@ def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_n
     assert client.machine.recognise(machine, machine.system_disk, swapped, "system") == "sdc"
     assert client.machine.recognise(machine, machine.data_disk, swapped, "data") == "sdb"
     assert "finds 2 disks" in refusal(client, client.machine.recognise, machine, machine.system_disk, [disks[0], swapped[0]], "system")
+
+
+@pytest.mark.parametrize("size", [40_000_000_000, 40 << 30, (40 << 30) + 33 * 512, (40 << 30) + 34 * 512])
+@pytest.mark.parametrize("alone", [True, False], ids=["system disk", "second disk"])
+def test_a_machine_like_its_partner_can_replace_a_data_node(client, tmp_path, size, alone):
+    """A disk of 40 GB was one MiB too small for what sfdisk had made of the same disk."""
+    subprocess.run(["truncate", f"--size={size}", "disk"], check=True)
+    table = "label: gpt\n" + "start=1MiB, size=2063MiB\n" * alone
+    for words, rows in (([], table), (["--append"], "name=supervisor-data\n")):
+        subprocess.run(["/usr/sbin/sfdisk", "--quiet", *words, "disk"], input=rows, text=True, check=True)
+    made = json.loads(subprocess.check_output(["/usr/sbin/sfdisk", "--json", "disk"]))["partitiontable"]["partitions"][-1]["size"] * 512 >> 20
+    facts = {"memory_mib": 1000, "disks": [disk("sda", 2100, "other"), disk("sdb", 0, "empty")]}
+    facts["disks"][not alone]["bytes"] = size
+    machine = client.machine.Machine("data1", "data", "x")
+    client.machine.choose_disks(machine, facts, "sda", IMAGE, made)
+    assert machine.data_mib(IMAGE) == made
+    assert "or more for the role" in refusal(client, client.machine.choose_disks, machine, facts, "sda", IMAGE, made + 1)
 
 
 def test_a_damaged_image_and_one_of_another_role_are_refused(client, tmp_path):
