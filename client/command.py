@@ -5,7 +5,8 @@ import dataclasses
 from clusters import UsageError
 
 USAGE = "usage: supervisor -H CLUSTER [--node=NODE|all] VERB [ARGUMENT...]"
-WITH_VALUE = ("--link", "--lines", "-n", "--run", "--images", "--pause", "--timeout", "--since", "--grep", "--as-of", "--path", "--restore")
+WITH_VALUE = ("--link", "--lines", "-n", "--run", "--images", "--pause", "--timeout", "--since", "--grep", "--as-of", "--path", "--restore",
+              "--data-disk")
 WITH_OWN_NODE_OPTION = ("check", "audit")
 
 

@@ -23,7 +23,7 @@ from clusters import ClientError, Cluster
 from dialog import say
 from hosts import RECORD, Hosts
 from images import Image
-from machine import DATA_MIB, MIB, Machine, choose_disks, recognise
+from machine import DATA_MIB, MIB, Machine, choose_disks, is_ephemeral, model, recognise
 from status import size, table
 from transport import Transport, Unreachable, for_each
 
@@ -46,6 +46,14 @@ def invitation(text: str, secrets: str) -> bytes:
     return ustar.pack({"cluster.conf": text.encode(), "secrets": secrets.encode()}, mtime=1)
 
 
+def disk_rows(machine: Machine) -> list[dict[str, str]]:
+    data = "data" if machine.role == "data" else "cache"
+    uses = {machine.system_disk["name"]: f"system and {data}" if DATA_MIB[machine.role] and not machine.data_disk else "system",
+            machine.data_disk.get("name"): data}
+    return [{"node": machine.name, "name": disk["name"], "size": size(disk["bytes"]), "model": model(disk),
+             "use": uses.get(disk["name"], "none: ephemeral" if is_ephemeral(disk) else "none")} for disk in machine.disks]
+
+
 class Installation:
     def __init__(self, name: str, folder: pathlib.Path, machines: list[Machine], images: dict[str, Image], hosts: Hosts | None) -> None:
         """With `hosts`, the machines are VMs that do not exist yet."""
@@ -60,6 +68,8 @@ class Installation:
             if [(one.role, one.host, one.virtual) for one in self.machines] != [(one.role, one.host, one.virtual) for one in machines]:
                 raise ClientError(f"the installation of {' '.join(one.host for one in self.machines)} is not finished. Repeat its command, "
                                   f"or give it up by removing {folder / JOURNAL}")
+            for recorded, named in zip(self.machines, machines):
+                recorded.wanted_disk = named.wanted_disk
             say("continuing the interrupted installation")
 
     @property
@@ -155,6 +165,10 @@ class Installation:
                  "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
                  "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else ""} for one in self.machines]
         say("\n".join(table(rows, name="NODE", endpoint="ADDRESS", erased="ERASES", data="DATA", card="CARD")) + "\n")
+        rows = [row for machine in self.machines for row in disk_rows(machine)]
+        say("\n".join(table(rows, node="NODE", name="DISK", size="SIZE", model="MODEL", use="USE")).lstrip() + "\n")
+        for machine in (machine for machine in self.machines if is_ephemeral(machine.data_disk or machine.system_disk)):
+            say(f"warning: {machine.name}: the provider wipes {(machine.data_disk or machine.system_disk)['name']} when the machine stops")
         for machine in (machine for machine in self.machines if not machine.stock):
             say(f"{machine.name}: its console must show the host key {machine.host_key}")
         return "Everything on these disks will be lost."

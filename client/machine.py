@@ -1,6 +1,7 @@
 """A machine on its way to becoming a node, and whether it is fit for that. Pure."""
 
 import dataclasses
+import re
 from typing import Any
 
 from clusters import ClientError, Node
@@ -10,6 +11,9 @@ MIB = 1 << 20
 MEMORY_MIB = {"data": 1024, "php": 1024, "web": 512, "witness": 512}
 FIRMWARE_SHARE = 0.1  # of the memory that a provider sells, the kernel may see so much less
 DATA_MIB = {"data": 512, "php": 512, "web": 0, "witness": 0}
+# Models of disks that are wiped when the machine stops: at AWS, Azure and Google.
+EPHEMERAL = re.compile(r"Amazon EC2 NVMe Instance Storage|Microsoft NVMe Direct Disk|nvme_card[0-9]*$|EphemeralDisk")
+SYSTEM = "system"  # instead of the name of a data disk
 
 Disk = dict[str, Any]
 # Of `supervisor machine --json`, for health.fits().
@@ -29,6 +33,8 @@ class Machine:
     data_disk: Disk = dataclasses.field(default_factory=dict)  # empty: the rest of the system disk
     stock: bool = True  # it runs another system; otherwise our disk image
     virtual: bool = False  # a VM that we make on `host`
+    wanted_disk: str = ""  # the operator's choice of `data_disk`
+    disks: list[Disk] = dataclasses.field(default_factory=list)  # all that it has
     # What has happened so far.
     host_key: str = ""
     key: str = ""
@@ -55,20 +61,49 @@ def room_mib(disk: Disk, image: Image | None = None) -> int:
     return int(disk["bytes"] - 34 * 512) // MIB - (image.disk_mib - 1 if image else 1)
 
 
+def model(disk: Disk) -> str:
+    """Older images report none."""
+    return str(disk.get("model", ""))
+
+
+def is_ephemeral(disk: Disk) -> bool:
+    return bool(EPHEMERAL.match(model(disk)))
+
+
+def disk_name(word: str) -> str:
+    if not re.fullmatch("[a-z]+([0-9]+n[0-9]+)?", name := word.removeprefix("/dev/")):
+        raise ClientError(f'found "{word}", expected a whole disk such as sdb or nvme1n1, or {SYSTEM}')
+    return name
+
+
+def choose_data_disk(machine: Machine, others: dict[str, Disk], data_mib: int) -> Disk:
+    """Empty: the rest of the system disk. Not even the operator can choose a disk with content."""
+    fit = {name: disk for name, disk in others.items() if disk["content"] == "empty" and room_mib(disk) >= data_mib}
+    if not data_mib or machine.wanted_disk in (SYSTEM, machine.system_disk["name"]):
+        return {}
+    if not machine.wanted_disk:
+        return max((disk for disk in fit.values() if not is_ephemeral(disk)), key=lambda disk: disk["bytes"], default={})
+    if not (wanted := others.get(machine.wanted_disk)):
+        raise machine.error(f"found no disk {machine.wanted_disk} with sectors of 512 bytes, expected one of: {' '.join([SYSTEM, *others])}")
+    if wanted["name"] not in fit:
+        raise machine.error(f"found {'room for %d MiB' % room_mib(wanted) if wanted['content'] == 'empty' else 'data'} on {wanted['name']}, "
+                            f"expected an empty disk with room for {data_mib} MiB")
+    return wanted
+
+
 def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Image, data_mib: int = 0) -> None:
-    """Raises if the machine is too small. Of the other disks, only an empty one is taken."""
+    """Raises if the machine is too small."""
     memory_mib = max(MEMORY_MIB[machine.role], image.memory_mib)
     if facts["memory_mib"] < max(memory_mib * (1 - FIRMWARE_SHARE), image.memory_mib):
         raise machine.error(f"found {facts['memory_mib']} MiB of memory, expected {memory_mib} or more for the role {machine.role}")
     disks = {disk["name"]: disk for disk in facts["disks"] if disk["sector_bytes"] == 512}
     if system not in disks:
         raise machine.error(f'found the system on "{system}", expected one disk with sectors of 512 bytes')
-    machine.system_disk = disks.pop(system)
+    machine.system_disk, machine.disks = disks.pop(system), facts["disks"]
     if old := [disk["name"] for disk in facts["disks"] if disk["content"] in ("system", "data") and disk["name"] != system]:
         raise machine.error(f"found a disk of another node, {old[0]}: detach it")
     data_mib = max(data_mib, DATA_MIB[machine.role])
-    empty = [disk for disk in disks.values() if data_mib and disk["content"] == "empty" and room_mib(disk) >= data_mib]
-    machine.data_disk = max(empty, key=lambda disk: disk["bytes"], default={})
+    machine.data_disk = choose_data_disk(machine, disks, data_mib)
     found_mib, rest_mib = machine.system_disk["bytes"] // MIB, 0 if machine.data_disk else data_mib
     if found_mib < image.disk_mib or room_mib(machine.system_disk, image) < rest_mib:
         raise machine.error(f"found {found_mib} MiB on {system}, expected {image.disk_mib + rest_mib} or more for the role {machine.role}")
@@ -80,5 +115,5 @@ def recognise(machine: Machine, planned: Disk, disks: list[Disk], content: str) 
     found = ([disk for disk in same_size if disk["content"] == content]
              or [disk for disk in same_size if (disk["content"], disk["fingerprint"]) == (planned["content"], planned["fingerprint"])])
     if len(found) == 1 or found and planned["content"] == "empty":
-        return str(found[0]["name"])
+        return str(max(found, key=lambda disk: (model(disk) == model(planned), disk["name"] == planned["name"]))["name"])
     raise machine.error(f"the new system finds {len(found)} disks like {planned['name']}, expected one; its image may lack the driver")

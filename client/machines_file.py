@@ -11,10 +11,11 @@ import cluster_file
 import defaults
 import vm_plan
 from clusters import ClientError
-from machine import Machine
+from machine import Machine, disk_name
 from vm_plan import VmPlan
 
 ROLES = ("data", "php", "web")
+DISK_KEYS = ("data-disk", "php-disk")  # of rented machines: names; on own hosts: sizes
 LISTS = (*ROLES, "hosts", "witness")
 HOST = re.compile(r"(?:root@)?([A-Za-z0-9][A-Za-z0-9._-]*)")
 # The resolver takes such a name for an address: 203.0.113.021 is .17, and 203.0.21 is 203.0.0.21.
@@ -58,11 +59,13 @@ def host(word: str) -> str:
     return address(found[1]) if NUMERIC.fullmatch(found[1]) else found[1]
 
 
-def words_of(key: str, value: str) -> list[str]:
+def words_of(key: str, value: str, virtual: bool) -> list[str]:
     # A semicolon may part two machines. The words of a comment must not become machines, which are erased.
     if found := re.search(r"\s(;.*)", value) or re.search(r"\..*(;\s*[^\s,;.]+([\s,].*)?)$", value):
         raise ClientError(f'found "{found[1]}", expected # before a comment, and blanks between values')
     words = [word.strip("\"'“”‘’") for word in re.split(r"[\s,;]+", value) if word]
+    if key in DISK_KEYS and not virtual:
+        return [disk_name(word) for word in words]
     if key in vm_plan.DEFAULTS:
         return [vm_plan.checked(key, " ".join(words))]
     if key in LISTS:
@@ -98,8 +101,13 @@ def rented_machines(own: dict[str, list[str]]) -> list[Machine]:
             raise ClientError(f"{role}: found {len(own[role])} machines, expected two{'' if role == 'data' else ' to 39'}")
     if len(own["witness"]) > 1:
         raise ClientError(f"witness: found {len(own['witness'])} machines, expected one")
-    return [*(Machine(f"{role}{number}", role, name) for role in ROLES for number, name in enumerate(own[role], 1)),
-            *(Machine("witness", "witness", name) for name in own["witness"])]
+    machines = []
+    for role in ROLES:
+        disks = own.get(f"{role}-disk") or [""]
+        if len(disks) not in (1, len(own[role])):
+            raise ClientError(f"{role}-disk: found {len(disks)} disks, expected one for all {role} machines, or one for each")
+        machines += [Machine(f"{role}{i + 1}", role, name, wanted_disk=disks[i % len(disks)]) for i, name in enumerate(own[role])]
+    return [*machines, *(Machine("witness", "witness", name) for name in own["witness"])]
 
 
 def virtual_machines(own: dict[str, list[str]], vms: VmPlan) -> list[Machine]:
@@ -125,7 +133,7 @@ def take_line(own: dict[str, list[str]], key: str, value: str) -> None:
         if key not in LISTS and own.get(key):
             raise ClientError("found it a second time, expected once")
         if key in own:
-            own[key] += words_of(key, value)
+            own[key] += words_of(key, value, "hosts" in own)
     except ClientError as error:
         raise ClientError(f"{key}: {error}") from None
 
@@ -133,7 +141,7 @@ def take_line(own: dict[str, list[str]], key: str, value: str) -> None:
 def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = True) -> Order:
     """`top_keys`: those of the top of the cluster file."""
     virtual = bool(cluster_file.values(text, "hosts"))
-    keys = ("hosts", *vm_plan.DEFAULTS) if virtual else ROLES
+    keys = ("hosts", *vm_plan.DEFAULTS) if virtual else (*ROLES, *DISK_KEYS)
     own: dict[str, list[str]] = {key: [] for key in (*SINGLE, "witness", *keys)}
     top, places = "", {}
     for number, line, typed in logical_lines(text):

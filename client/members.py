@@ -18,7 +18,7 @@ from command import Command
 from dialog import confirm, say, warn_of_hosts
 from hosts import Hosts
 from install import INSTALLER_ROLE, Installation, with_trial_keys
-from machine import MIB, Machine
+from machine import DATA_MIB, MIB, Machine, disk_name
 from transport import Transport, Unreachable
 
 BALANCER_S = 60
@@ -88,7 +88,12 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
     require_database(summary, loaded)
     names = [node["name"] for node in summary["nodes"]]
     name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
-    installation = Installation(cluster.name, cluster.folder, [new_machine(summary, hosts, name, role, machines_file.host(host))], loaded, hosts)
+    machine = new_machine(summary, hosts, name, role, machines_file.host(host))
+    if disk := command.value("--data-disk"):
+        if hosts or not DATA_MIB[role]:
+            raise UsageError("found --data-disk, expected it only for a rented data or php machine")
+        machine.wanted_disk = disk_name(disk)
+    installation = Installation(cluster.name, cluster.folder, [machine], loaded, hosts)
     [machine] = installation.machines
     if not installation.resumed:
         require_known(transport, summary)
@@ -145,7 +150,7 @@ def remove(transport: Transport, command: Command, node: Node) -> str:
 
 
 def run(transport: Transport, command: Command) -> str:
-    command.allow("--images", "--pause", "--yes")
+    command.allow("--images", "--data-disk", "--pause", "--yes")
     match command.arguments:
         case ["add", "php" | "web" as role, host]:
             return install(transport, command, role, host)

@@ -28,6 +28,7 @@ static const struct option options[] = {
 	{"--follow", NULL, "-f", PLACE(follow), "keep printing new output"},
 	{"--force", NULL, NULL, PLACE(force), "continue despite dependencies or warnings"},
 	{"--grep", "PATTERN", NULL, PLACE(grep), "only lines that match this regular expression"},
+	{"--data-disk", "DISK", NULL, PLACE(for_client), "disk for the data or cache, or `system`"},
 	{"--images", "DIR", NULL, PLACE(for_client), "directory with the images data, php and web"},
 	{"--kexec", NULL, NULL, PLACE(kexec), "boot the loaded kernel, without the firmware"},
 	{"--keys", NULL, NULL, PLACE(keys), "the certificates and the SSH host key"},

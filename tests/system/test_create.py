@@ -4,6 +4,7 @@ import dataclasses
 import hashlib
 import importlib
 import json
+import os
 import re
 import subprocess
 import sys
@@ -211,6 +212,57 @@ def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_n
     assert client.machine.recognise(machine, machine.system_disk, swapped, "system") == "sdc"
     assert client.machine.recognise(machine, machine.data_disk, swapped, "data") == "sdb"
     assert "finds 2 disks" in refusal(client, client.machine.recognise, machine, machine.system_disk, [disks[0], swapped[0]], "system")
+
+
+STORE = "Amazon EC2 NVMe Instance Storage"
+AWS = {"memory_mib": 1000, "disks": [disk(name, gib << 10, content) | {"model": model} for name, gib, content, model in (
+    ("nvme0n1", 8, "other", "Amazon Elastic Block Store"), ("nvme1n1", 110, "empty", STORE), ("nvme2n1", 100, "empty", "Amazon Elastic Block Store"),
+    ("nvme3n1", 200, "other", "Amazon Elastic Block Store"))]}
+
+
+def examined(client, lines):
+    planned(client, EXAMPLE + lines)
+    machines = client.create.read_order("hosting.conf").machines
+    for machine in machines:
+        client.machine.choose_disks(machine, AWS, "nvme0n1", IMAGE)
+    return machines
+
+
+@pytest.mark.parametrize("lines, expected", [
+    ("", ["nvme2n1"] * 4), ("data-disk = system\nphp-disk = /dev/nvme1n1\n", [None, None, "nvme1n1", "nvme1n1"]),
+    ("data-disk = nvme0n1, nvme1n1\n", [None, "nvme1n1", "nvme2n1", "nvme2n1"])])
+def test_a_disk_that_the_provider_wipes_is_taken_only_by_name(client, tmp_path, capsys, lines, expected):
+    """The largest empty disk won, which at AWS is the instance store."""
+    machines = examined(client, lines)
+    assert [one.data_disk.get("name") for one in machines] == [*expected, None, None]
+    client.install.Installation("hosting", tmp_path, machines, dict.fromkeys(("data", "php", "web"), IMAGE), None).show_plan()
+    plan = capsys.readouterr().err
+    assert re.search(rf"data1 +nvme1n1 +110.0 GiB +{STORE} +none: ephemeral\n", plan)
+    assert plan.count("the provider wipes nvme1n1") == expected.count("nvme1n1")
+
+
+@pytest.mark.parametrize("line, message", [
+    ("data-disk = nvme3n1", "data1 (203.0.113.11): found data on nvme3n1, expected an empty disk"),
+    ("data-disk = sdb", "found no disk sdb with sectors of 512 bytes, expected one of: system nvme1n1"),
+    ("data-disk = 100G", 'hosting.conf:8: data-disk: found "100G", expected a whole disk'), ("php-disk = sdb1", 'found "sdb1"'),
+    ("data-disk = sda sdb sdc", "hosting.conf:8: data-disk: found 3 disks")])
+def test_a_wrong_data_disk_is_refused(client, line, message):
+    assert message in refusal(client, examined, client, line)
+
+
+def test_the_installer_tells_a_volume_from_an_ephemeral_disk_of_its_size(client):
+    machine = examined(client, "")[0]
+    disks = [machine.data_disk | {"model": STORE}, machine.data_disk | {"name": "nvme1n1"}]
+    assert client.machine.recognise(machine, machine.data_disk, disks, "data") == "nvme1n1"
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root mounts")
+def test_the_program_reports_the_model_of_a_disk(tmp_path):
+    for name, text in {"size": "4096", "queue/logical_block_size": "512", "device/model": f"{STORE}        \n"}.items():
+        (tmp_path / "made-up" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "made-up" / name).write_text(text)
+    facts = subprocess.check_output(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /sys/block; "$1" machine --json', tmp_path, BINARY])
+    assert [one["model"] for one in json.loads(facts)["disks"]] == [STORE]
 
 
 @pytest.mark.parametrize("size", [40_000_000_000, 40 << 30, (40 << 30) + 33 * 512, (40 << 30) + 34 * 512])

@@ -1,5 +1,6 @@
 #include "services/operation/machine/disk.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <endian.h>
 #include <errno.h>
@@ -36,6 +37,22 @@ static uint64_t attribute(const char *disk, const char *name)
 	return strtoull(text, NULL, 10);
 }
 
+/* Devices pad it with blanks, and may send any bytes. */
+static void read_model(struct disk *disk)
+{
+	char path[PATH_MAX];
+	size_t end = 0;
+
+	snprintf(path, sizeof(path), "/sys/block/%s/device/model", disk->name);
+	small_file_read(AT_FDCWD, path, disk->model, sizeof(disk->model));
+	for (size_t i = 0; disk->model[i]; i++)
+		if (isgraph((unsigned char)disk->model[i]))
+			end = i + 1;
+		else
+			disk->model[i] = ' ';
+	disk->model[end] = '\0';
+}
+
 static bool describe(const char *name, struct disk *disk)
 {
 	char path[PATH_MAX];
@@ -45,6 +62,7 @@ static bool describe(const char *name, struct disk *disk)
 		return false;
 	snprintf(disk->name, sizeof(disk->name), "%s", name);
 	snprintf(disk->path, sizeof(disk->path), "/dev/%s", name);
+	read_model(disk);
 	disk->bytes = attribute(name, "size") * SECTOR_BYTES;
 	disk->sector_bytes = attribute(name, "queue/logical_block_size");
 	disk->read_only = attribute(name, "ro") || attribute(name, "removable");

@@ -10,13 +10,15 @@
 
 #include "src/kernel/disks.h"
 
-#define SECTOR_BYTES   ((size_t)512)
-#define MIB	       ((size_t)1 << 20)
-#define DISKS_MAX      32
-#define CHECKSUM_BYTES 64 /* BLAKE2b, as b2sum(1) computes it */
+#define SECTOR_BYTES	 ((size_t)512)
+#define MIB		 ((size_t)1 << 20)
+#define DISKS_MAX	 32
+#define DISK_MODEL_BYTES 64
+#define CHECKSUM_BYTES	 64 /* BLAKE2b, as b2sum(1) computes it */
 
 struct disk {
 	char name[DISKS_NAME_BYTES], path[DISKS_NAME_BYTES + 8];
+	char model[DISK_MODEL_BYTES]; /* empty for virtio disks */
 	uint64_t bytes, sector_bytes;
 	bool read_only;
 };

@@ -84,6 +84,7 @@ static void print_disks(bool *first)
 		const struct content content = examine(&disks[i]);
 		json_open(first, NULL, '{');
 		json_string(first, "name", disks[i].name);
+		json_string(first, "model", disks[i].model);
 		json_number(first, "bytes", (int64_t)disks[i].bytes);
 		json_number(first, "sector_bytes", (int64_t)disks[i].sector_bytes);
 		json_number(first, "data_bytes", (int64_t)content.data_bytes);

@@ -4,9 +4,9 @@
 #include "src/cli/verbs.h"
 
 static const struct verb verbs[] = {
-	{"node", cmd_client, "add ROLE MACHINE --images=DIR [--yes]", "add a php or web node",
-	 .role = VERB_LOCAL},
-	{"node", cmd_client, "replace NODE MACHINE --images=DIR [--yes]",
+	{"node", cmd_client, "add ROLE MACHINE --images=DIR [--data-disk=DISK] [--yes]",
+	 "add a php or web node", .role = VERB_LOCAL},
+	{"node", cmd_client, "replace NODE MACHINE --images=DIR [--data-disk=DISK] [--yes]",
 	 "put a new machine in a dead node's place", .role = VERB_LOCAL},
 	{"node", cmd_client, "remove NODE [--pause=SECONDS] [--yes]", "remove a php or web node",
 	 .role = VERB_LOCAL},
