@@ -69,7 +69,7 @@ class Installation:
                 raise ClientError(f"the installation of {' '.join(one.host for one in self.machines)} is not finished. Repeat its command, "
                                   f"or give it up by removing {folder / JOURNAL}")
             for recorded, named in zip(self.machines, machines):
-                recorded.wanted_disk = named.wanted_disk
+                recorded.user, recorded.wanted_disk = named.user, named.wanted_disk
             say("continuing the interrupted installation")
 
     @property
@@ -125,7 +125,7 @@ class Installation:
         return True
 
     def _examine(self, machine: Machine, data_mib: int) -> None:
-        machine.endpoint = root_ssh.address(self.folder, machine.host)
+        machine.endpoint = root_ssh.address(self.folder, machine)
         try:
             stock.examine(self.folder, machine, self.images[machine.role], data_mib)
         except Unreachable:

@@ -33,6 +33,7 @@ class Machine:
     data_disk: Disk = dataclasses.field(default_factory=dict)  # empty: the rest of the system disk
     stock: bool = True  # it runs another system; otherwise our disk image
     virtual: bool = False  # a VM that we make on `host`
+    user: str = "root"  # on `host`; any other uses sudo
     wanted_disk: str = ""  # the operator's choice of `data_disk`
     disks: list[Disk] = dataclasses.field(default_factory=list)  # all that it has
     # What has happened so far.

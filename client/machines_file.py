@@ -17,7 +17,7 @@ from vm_plan import VmPlan
 ROLES = ("data", "php", "web")
 DISK_KEYS = ("data-disk", "php-disk")  # of rented machines: names; on own hosts: sizes
 LISTS = (*ROLES, "hosts", "witness")
-HOST = re.compile(r"(?:root@)?([A-Za-z0-9][A-Za-z0-9._-]*)")
+HOST = re.compile(r"(?:([A-Za-z0-9_][A-Za-z0-9._-]*)@)?([A-Za-z0-9][A-Za-z0-9._-]*)")
 # The resolver takes such a name for an address: 203.0.113.021 is .17, and 203.0.21 is 203.0.0.21.
 NUMERIC = re.compile(r"(?i)(.*\.)?([0-9]+|0x[0-9a-f]+)\.?")
 # Keys with one value: its form, and what a message expects.
@@ -53,10 +53,24 @@ def address(word: str) -> str:
         raise ClientError(f'found "{word}", expected an IPv4 address: four numbers up to 255, without leading zeros') from None
 
 
-def host(word: str) -> str:
+def login(word: str) -> tuple[str, str]:
+    """The user and the host."""
     if not (found := HOST.fullmatch(word)):
-        raise ClientError(f'found "{word}", expected an IPv4 address or a host name, optionally after root@')
-    return address(found[1]) if NUMERIC.fullmatch(found[1]) else found[1]
+        raise ClientError(f'found "{word}", expected an IPv4 address or a host name, optionally after USER@')
+    return found[1] or "root", address(found[2]) if NUMERIC.fullmatch(found[2]) else found[2]
+
+
+def host(word: str) -> str:
+    """Of VMs."""
+    user, name = login(word)
+    if user != "root":
+        raise ClientError(f'found "{word}", expected root: hosts of VMs log in to each other as root')
+    return name
+
+
+def rented_machine(name: str, role: str, word: str, disk: str = "") -> Machine:
+    user, where = login(word)
+    return Machine(name, role, where, user=user, wanted_disk=disk)
 
 
 def words_of(key: str, value: str, virtual: bool) -> list[str]:
@@ -69,7 +83,7 @@ def words_of(key: str, value: str, virtual: bool) -> list[str]:
     if key in vm_plan.DEFAULTS:
         return [vm_plan.checked(key, " ".join(words))]
     if key in LISTS:
-        return [host(word) for word in words]
+        return [host(word) if virtual else "@".join(login(word)) for word in words]
     form, expected = SINGLE[key]
     if len(words) != 1 or not re.fullmatch(form, words[0]):
         raise ClientError(f'found "{value}", expected {expected}')
@@ -106,8 +120,8 @@ def rented_machines(own: dict[str, list[str]]) -> list[Machine]:
         disks = own.get(f"{role}-disk") or [""]
         if len(disks) not in (1, len(own[role])):
             raise ClientError(f"{role}-disk: found {len(disks)} disks, expected one for all {role} machines, or one for each")
-        machines += [Machine(f"{role}{i + 1}", role, name, wanted_disk=disks[i % len(disks)]) for i, name in enumerate(own[role])]
-    return [*machines, *(Machine("witness", "witness", name) for name in own["witness"])]
+        machines += [rented_machine(f"{role}{i + 1}", role, name, disks[i % len(disks)]) for i, name in enumerate(own[role])]
+    return [*machines, *(rented_machine("witness", "witness", name) for name in own["witness"])]
 
 
 def virtual_machines(own: dict[str, list[str]], vms: VmPlan) -> list[Machine]:

@@ -73,9 +73,9 @@ def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: s
     if not hosts:
         if any("host" in node and vm_plan.mac(node["endpoint"]) in summary["text"] for node in summary["nodes"]):  # it would erase a host
             raise ClientError("this cluster runs on your own hosts: get its folder, with vms.json, from the operator who created it")
-        return Machine(name, role, host)
+        return machines_file.rented_machine(name, role, host)
     taken = [value.partition("/")[0] for value in cluster_file.values(summary["text"], "address")]
-    return hosts.plan.new_machine(name, role, host, [node["endpoint"] for node in summary["nodes"]], taken)
+    return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], taken)
 
 
 def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
@@ -88,7 +88,7 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
     require_database(summary, loaded)
     names = [node["name"] for node in summary["nodes"]]
     name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
-    machine = new_machine(summary, hosts, name, role, machines_file.host(host))
+    machine = new_machine(summary, hosts, name, role, host)
     if disk := command.value("--data-disk"):
         if hosts or not DATA_MIB[role]:
             raise UsageError("found --data-disk, expected it only for a rented data or php machine")

@@ -1,4 +1,4 @@
-"""Root's SSH to a machine that is no node: a rented one before its installation, or a host of VMs."""
+"""Runs scripts as root, by SSH and perhaps sudo, on a machine that is no node: a rented one before its installation, or a host of VMs."""
 
 import pathlib
 import re
@@ -15,26 +15,36 @@ from transport import ALWAYS, DEFAULTS, SSH_FAILED, Unreachable, own_settings
 PRELUDE = "set -e; export PATH=$PATH:/usr/sbin:/sbin LC_ALL=C; fail() { echo \"$*\" >&2; exit 1; }\n"
 
 
-def ssh(folder: pathlib.Path, words: list[str], stdin: IO[bytes] | None = None) -> "subprocess.CompletedProcess[str]":
+def ssh(folder: pathlib.Path, user: str, words: list[str], stdin: IO[bytes] | None = None) -> "subprocess.CompletedProcess[str]":
     with tempfile.NamedTemporaryFile("w") as config:
         print(f"{own_settings(folder)}\n{DEFAULTS}", file=config, flush=True)
-        return subprocess.run(["ssh", "-F", config.name, "-l", "root", "-S", "none", *(f"-o{option}" for option in ALWAYS), *words],
+        return subprocess.run(["ssh", "-F", config.name, "-l", user, "-S", "none", *(f"-o{option}" for option in ALWAYS), *words],
                               stdin=stdin or subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False)
+
+
+def explain(machine: Machine, done: "subprocess.CompletedProcess[str]") -> str:
+    if found := re.search(r'Please login as the user "([\w.-]+)"', done.stdout):  # cloud-init
+        return f"{machine.user} may not log in: name the machine as {found[1]}@{machine.host}"
+    text = "; ".join(done.stderr.strip().splitlines()[-3:]) or done.stdout.strip() or "ssh has failed"
+    if re.search(r"sudo: (a password|a terminal|sorry|.*not found)|not in the sudoers", done.stderr):
+        return f"{text}; expected that {machine.user} may use sudo without a password or a terminal"
+    return text
 
 
 def run(folder: pathlib.Path, machine: Machine, script: str, stdin: IO[bytes] | None = None, /, **variables: object) -> list[str]:
     """The lines that a shell script prints on the machine's `host`. A login script may print its own before them."""
     assignments = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items())
-    done = ssh(folder, ["--", machine.host, shlex.join(["sh", "-c", PRELUDE + assignments + script])], stdin)
+    sudo = ["sudo", "-n", "--"] * (machine.user != "root")
+    done = ssh(folder, machine.user, ["--", machine.host, shlex.join([*sudo, "sh", "-c", PRELUDE + assignments + script])], stdin)
     if done.returncode != 0:
-        error = machine.error("; ".join(done.stderr.strip().splitlines()[-3:]) or done.stdout.strip() or "ssh has failed")
+        error = machine.error(explain(machine, done))
         raise Unreachable(str(error)) if done.returncode == SSH_FAILED else error
     return done.stdout.splitlines()
 
 
-def address(folder: pathlib.Path, host: str) -> str:
-    found = re.search(r"(?m)^hostname (.*)$", ssh(folder, ["-G", "--", host]).stdout)
+def address(folder: pathlib.Path, machine: Machine) -> str:
+    found = re.search(r"(?m)^hostname (.*)$", ssh(folder, machine.user, ["-G", "--", machine.host]).stdout)
     try:
-        return socket.gethostbyname(found[1] if found else host)
+        return socket.gethostbyname(found[1] if found else machine.host)
     except (OSError, UnicodeError):
-        raise ClientError(f"{host}: found no IPv4 address of that name") from None
+        raise ClientError(f"{machine.host}: found no IPv4 address of that name") from None

@@ -1,4 +1,4 @@
-"""A machine that runs Debian or Ubuntu, reached by root's SSH. Nothing here writes to its disks."""
+"""A machine that runs Debian or Ubuntu, reached by SSH. Nothing here writes to its disks."""
 
 import ipaddress
 import json

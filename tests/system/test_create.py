@@ -112,6 +112,7 @@ def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
 @pytest.mark.parametrize("old, new, message", [
     ("timeserver", "timesever", 'hosting.conf:6: timesever: unknown key in the top, did you mean "timeserver"'),
     ("203.0.113.21", "-oProxyCommand=x", 'hosting.conf:3: php: found "-oProxyCommand=x"'),
+    ("203.0.113.21", "-F@x", 'hosting.conf:3: php: found "-F@x"'), ("203.0.113.32", "debian@203.0.113.11", "for both data1 and web2"),
     ("= hosting", "= ../x", 'hosting.conf:1: cluster: found "../x"'),
     (" 203.0.113.12", "", "hosting.conf:2: data: found 1 machines, expected two"),
     *((" 203.0.113.21", f" {typed}", f'hosting.conf:3: php: found "{typed}", expected an IPv4 address: four numbers')
@@ -177,6 +178,7 @@ def test_check_warns_if_the_loss_of_one_host_stops_the_sites(client, tmp_path, m
     ("br0", "br0'/><x", "hosting.conf:4: bridge: found"),
     (".41/24", ".41", "expected an address with its prefix length"),
     (".41/24", ".250/24", "found no address for web2"),
+    ("witness = ", "witness = debian@", 'witness: found "debian@203.0.113.4", expected root'),
     ("100G", "100", 'data-disk: found "100", expected a size'),
     ("gateway", "#", 'found no key "gateway"'),
     ("site =", "web = x y\nsite =", "either rented machines or `hosts`"),
