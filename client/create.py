@@ -65,6 +65,9 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
     for first, second in itertools.combinations(machines, 2):
         if not order.vms and (first.host == second.host or first.endpoint == second.endpoint):
             raise ClientError(f"{path}: found {first.host} for both {first.name} and {second.name}, expected a machine for each node")
+    for machine in (one for one in order.machines if order.web_address and order.web_address in (one.host, one.endpoint)):
+        raise ClientError(f"{path}:{order.lines['web-address']}: web-address: found the address of {machine.name}, expected a further "
+                          "address that can move between the web nodes. Without the key, each web node serves on its own")
     return render(path, dataclasses.replace(order, machines=machines), database)
 
 

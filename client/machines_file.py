@@ -36,6 +36,7 @@ class Order:
     machines: list[Machine]
     top: str  # the other lines, at their line numbers
     vms: VmPlan | None  # None: the machines are rented
+    lines: dict[str, int]  # where each key is
     sites: str = ""  # sections, instead of one for `site`
 
 
@@ -157,10 +158,10 @@ def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = Tr
     virtual = bool(cluster_file.values(text, "hosts"))
     keys = ("hosts", *vm_plan.DEFAULTS) if virtual else (*ROLES, *DISK_KEYS)
     own: dict[str, list[str]] = {key: [] for key in (*SINGLE, "witness", *keys)}
-    top, places = "", {}
+    top, lines = "", {}
     for number, line, typed in logical_lines(text):
         key, value = cluster_file.pair(line)
-        places[key] = f"{path}:{number}"
+        lines[key] = number
         try:
             if key.startswith("["):
                 raise ClientError(f'found "{line}", expected no section: `site add` adds more sites')
@@ -168,7 +169,7 @@ def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = Tr
             if line:
                 require_known(line, key, [*own, *top_keys])
         except ClientError as error:
-            raise ClientError(f"{places[key]}: {error}") from None
+            raise ClientError(f"{path}:{number}: {error}") from None
         top += (f"cluster = {own[key][0]}" if key == "cluster" else "") + "\n" * typed.count("\n") if key in own else typed
     settings = {key: "".join(own[key]) or default for key, default in vm_plan.DEFAULTS.items() if virtual}
     vms = VmPlan("".join(own["cluster"]), settings) if virtual else None
@@ -178,8 +179,9 @@ def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = Tr
                 raise ClientError(f'found no key "{key}", expected one')
         machines = virtual_machines(own, vms) if vms else rented_machines(own)
     except ClientError as error:
-        raise ClientError(f"{places.get(str(error).partition(':')[0], path)}: {error}") from None  # it may begin with a key
-    return Order(own["cluster"][0], "".join(own["site"]), "".join(own["web-address"]), machines, top, vms)
+        key = str(error).partition(":")[0]
+        raise ClientError(f"{path}:{lines[key]}: {error}" if key in lines else f"{path}: {error}") from None
+    return Order(own["cluster"][0], "".join(own["site"]), "".join(own["web-address"]), machines, top, vms, lines)
 
 
 def free_network(order: Order) -> ipaddress.IPv4Network:

@@ -56,7 +56,14 @@ def is_alive(transport: Transport, observer: Node, name: str) -> bool:
     return any(member["name"] == name and member["state"] in ("alive", "suspect") for member in waiting.ask(transport, observer, "members"))
 
 
+def service_addresses(summary: dict[str, Any]) -> list[str]:
+    """With the nodes' addresses in the tunnel."""
+    return [value.partition("/")[0] for value in cluster_file.values(summary["text"], "address")]
+
+
 def with_machine(summary: dict[str, Any], machine: Machine) -> str:
+    if machine.endpoint in service_addresses(summary):
+        raise machine.error(f"found {machine.endpoint}, which is an address of the cluster, expected the machine's own")
     if any(node["name"] == machine.name for node in summary["nodes"]):
         return cluster_file.replace_node(summary["text"], machine)
     return cluster_file.add_node(summary["text"], machine, cluster_file.network_of(summary["text"], summary["nodes"][0]["name"]))
@@ -74,8 +81,7 @@ def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: s
         if any("host" in node and vm_plan.mac(node["endpoint"]) in summary["text"] for node in summary["nodes"]):  # it would erase a host
             raise ClientError("this cluster runs on your own hosts: get its folder, with vms.json, from the operator who created it")
         return machines_file.rented_machine(name, role, host)
-    taken = [value.partition("/")[0] for value in cluster_file.values(summary["text"], "address")]
-    return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], taken)
+    return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], service_addresses(summary))
 
 
 def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:

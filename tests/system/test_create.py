@@ -122,6 +122,7 @@ def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
       for typed in (" ; new ones", "; new ones", " ;203.0.113.23")),
     *(("= hosting", f"= {typed}", f'hosting.conf:1: cluster: found "{typed}", expected one name of at most 16 of a-z')
       for typed in ("mueller-webhosting", "Hosting", "hosting.")),
+    ("site =", "web-address = 203.0.113.31\nsite =", "hosting.conf:5: web-address: found the address of web1"),
     ("cluster =", "cluster:", 'hosting.conf:1: found "cluster: hosting", expected KEY = VALUE'),
     (".21 ", ".21\n  ", 'hosting.conf:4: found "203.0.113.22", expected KEY = VALUE'),
     ("web =", "wbe =", 'hosting.conf:4: wbe: unknown key in the top, did you mean "web"'),
@@ -147,6 +148,14 @@ def test_a_mistake_in_the_file_is_named(client, old, new, message):
 ])
 def test_a_network_that_would_not_work_or_not_protect_is_refused(client, old, new, message):
     assert message in refusal(client, client.clusters.summarize, planned(client, EXAMPLE).replace(old, new), "cluster.conf")
+
+
+def test_the_web_address_is_no_machines_own(client):
+    summary = client.clusters.summarize(planned(client, EXAMPLE + "web-address = 203.0.113.80\n"), "")
+    order = client.create.read_order("hosting.conf")
+    order.machines[-1].endpoint = order.web_address  # as when its name was resolved
+    assert "found the address of web2" in refusal(client, client.create.check, "hosting.conf", order, True)
+    assert "which is an address of the cluster" in refusal(client, client.members.with_machine, summary, order.machines[-1])
 
 
 def test_a_node_is_added_replaced_and_removed_and_nothing_else_changes(client):
