@@ -25,7 +25,7 @@ from hosts import RECORD, Hosts
 from images import Image
 from machine import DATA_MIB, MIB, Machine, choose_disks, is_ephemeral, model, recognise
 from status import size, table
-from transport import Transport, Unreachable, for_each
+from transport import Denied, Rejected, Transport, Unreachable, for_each
 
 UNJOINED_PORT = 7922
 INSTALLER_ROLE = "web"  # its image is the smallest
@@ -192,7 +192,13 @@ class Installation:
                 if not machine.host_key:  # otherwise the installer may be running already
                     raise
         try:
-            facts = waiting.retry(transport, lambda: waiting.ask(transport, machine.node, "machine"))
+            facts = waiting.retry(transport, lambda: waiting.ask(transport, machine.node, "machine"), final=(Denied,))
+        except Denied as error:
+            again = "remove its VM" if self.hosts else "reset the machine"
+            raise ClientError(f"{error}. Load that key into ssh-agent, or name it as IdentityFile for `Host *.{self.name}` in ~/.ssh/config. "
+                              f"To use another operator-key, {again} first") from None
+        except Rejected:
+            raise machine.error(f"another system than its installer responds at port {UNJOINED_PORT}") from None
         except ClientError as error:
             raise ClientError(f"{error}. Open TCP port {UNJOINED_PORT} in any firewall on the way, or reset the machine") from None
         recognise(machine, machine.system_disk, facts["disks"], "system")

@@ -46,6 +46,10 @@ class Rejected(Unreachable):
     """A key is wrong, so waiting does not help."""
 
 
+class Denied(Rejected):
+    """The wrong key is the operator's."""
+
+
 def printable(text: str) -> str:
     """Text from a node, without commands for a terminal."""
     return re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff]", "?", text)
@@ -72,7 +76,7 @@ def connection_error(node: Node, messages: str) -> Unreachable:
     if node.role != "host" and "IDENTIFICATION HAS CHANGED" in messages:
         return Rejected(f"{node.name}: its host key is not the pinned one. If you changed its secret-key, run `supervisor cluster connect` again")
     if node.role != "host" and "_operator@" in messages and "Permission denied" in messages:
-        return Rejected(f"{node.name}: permission denied: none of your SSH keys is an operator-key there")
+        return Denied(f"{node.name}: permission denied: none of your SSH keys is an operator-key there")
     return Unreachable(f"{node.name}: {'; '.join(messages.strip().splitlines()[-3:]) or 'ssh has failed'}")
 
 

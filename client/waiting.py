@@ -17,14 +17,14 @@ REPORT_S = 60
 Result = TypeVar("Result")
 
 
-def retry(transport: Transport, attempt: Callable[[], Result], seconds: float = BOOT_S) -> Result:
-    """Until it raises no ClientError. Now and then it shows the last one."""
+def retry(transport: Transport, attempt: Callable[[], Result], seconds: float = BOOT_S, final: tuple[type[ClientError], ...] = ()) -> Result:
+    """Until it raises no ClientError, or a `final` one. Now and then it shows the last one."""
     begun = reported = time.monotonic()
     while True:
         try:
             return attempt()
         except ClientError as error:
-            if time.monotonic() - begun > seconds or transport.closed.wait(LOOK_S):
+            if isinstance(error, final) or time.monotonic() - begun > seconds or transport.closed.wait(LOOK_S):
                 raise
             if time.monotonic() - reported > REPORT_S:
                 say(f"waiting: {error}")

@@ -8,6 +8,7 @@ import pty
 import re
 import shutil
 import subprocess
+import sys
 import tarfile
 import tempfile
 
@@ -173,6 +174,18 @@ def test_plain_ssh_runs_verbs_and_nothing_else(cluster):
 def test_a_stranger_is_refused_and_so_is_an_admins_key_from_a_php_node(cluster):
     assert "permission denied" in cluster.run("--node=web1", "version", key="stranger", code=255).stderr
     assert "permission denied" in cluster.run("--node=data1", "version", inside=cluster.network.name(2), code=255).stderr
+
+
+def test_an_installer_that_refuses_the_key_is_not_waited_for(cluster, tmp_path):
+    """The client tried for 15 minutes, and then blamed a firewall. To ssh, a node is the same as an installer."""
+    shutil.copy(cluster.folder("stranger") / "ssh_config", tmp_path)
+    shutil.copy(cluster.host_keys, tmp_path / "installing_hosts")
+    script = ("import install, machine, pathlib\n"
+              f"one = machine.Machine('data1', 'data', 'x', '{cluster.network.address(0)}', stock=False)\n"
+              f"install.Installation('testing', pathlib.Path('{tmp_path}'), [one], {{}}, None).write_disks([])")
+    said = subprocess.run(["nsenter", f"--net=/run/netns/{cluster.network.hub}", sys.executable, "-Bc", script], cwd=pathlib.Path(TOP, "client"),
+                          capture_output=True, text=True, timeout=3 * DEADLINE_S, check=False).stderr.partition("ClientError: ")[2]
+    assert "none of your SSH keys is an operator-key" in said and "`Host *.testing`" in said and "firewall" not in said
 
 
 def test_a_node_cannot_pass_for_another_whatever_ssh_config_says(cluster, tmp_path):
