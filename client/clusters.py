@@ -63,6 +63,11 @@ def names() -> list[str]:
     return sorted(path.parent.name for path in home().glob("*/cluster.json"))
 
 
+def described(summary: dict[str, Any], folder: pathlib.Path) -> Cluster:
+    nodes = [Node(node["name"], node["role"], node.get("endpoint", node["address"]), node["operates"]) for node in summary["nodes"]]
+    return Cluster(summary["cluster"], summary["operator_port"], nodes, folder)
+
+
 def load(name: str | None) -> Cluster:
     """By its name, or by the path of its folder. Without a name: the only one."""
     known = names()
@@ -72,9 +77,7 @@ def load(name: str | None) -> Cluster:
     name = known[0] if name is None else name
     path = (pathlib.Path(name) if "/" in name else home() / name).absolute() / "cluster.json"
     try:
-        stored = json.loads(path.read_bytes())
-        nodes = [Node(node["name"], node["role"], node.get("endpoint", node["address"]), node["operates"]) for node in stored["nodes"]]
-        return Cluster(stored["cluster"], stored["operator_port"], nodes, path.parent)
+        return described(json.loads(path.read_bytes()), path.parent)
     except FileNotFoundError:
         raise UsageError(f'there is no cluster "{name}"; {choice}') from None
     except (ValueError, KeyError, TypeError) as error:
@@ -119,15 +122,15 @@ def summarize(text: str, shown_as: str) -> dict[str, Any]:
         return read_summary(file.name, shown_as)
 
 
-def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, str], source: str = "known_hosts") -> Cluster:
-    """Registers a cluster, or updates it. Nodes that `new_keys` does not name keep their keys."""
-    pinned = folder / "known_hosts"
-    keys = (read_host_keys(pinned) if pinned.exists() else {}) | new_keys
-    vms = [node["name"] for node in summary["nodes"] if node["role"] != "host"]
-    if missing := [name for name in vms if name not in keys]:
-        raise ClientError(f"{source}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
+def pinned_keys(folder: pathlib.Path) -> dict[str, str]:
+    return read_host_keys(folder / "known_hosts") if (folder / "known_hosts").exists() else {}
+
+
+def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, str]) -> Cluster:
+    """Registers a cluster, or updates it. Nodes that `new_keys` does not name keep their keys. ssh refuses a node that has none."""
+    keys = pinned_keys(folder) | new_keys
     folder.mkdir(0o700, parents=True, exist_ok=True)
-    replace(pinned, "".join(f"{name} {keys[name]}\n" for name in vms))
+    replace(folder / "known_hosts", "".join(f"{node.name} {keys[node.name]}\n" for node in described(summary, folder).vms if node.name in keys))
     kept = {key: value for key, value in summary.items() if key not in ("text", "host_warnings", "new_site", "new_site_error")}
     replace(folder / "cluster.json", json.dumps(kept, indent=1) + "\n")
     return load(str(folder))
@@ -135,4 +138,8 @@ def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, 
 
 def connect(cluster_file: str, host_keys: str) -> Cluster:
     summary = read_summary(cluster_file, cluster_file)
-    return register(home() / summary["cluster"], summary, read_host_keys(pathlib.Path(host_keys)), host_keys)
+    folder = home() / summary["cluster"]
+    keys = pinned_keys(folder) | read_host_keys(pathlib.Path(host_keys))
+    if missing := [node.name for node in described(summary, folder).vms if node.name not in keys]:
+        raise ClientError(f"{host_keys}: found no key for {' '.join(missing)}, expected the output of `supervisor host-key` of each node")
+    return register(folder, summary, keys)

@@ -25,9 +25,8 @@ from hosts import RECORD, Hosts
 from images import Image
 from machine import DATA_MIB, MIB, Machine, choose_disks, is_ephemeral, model, recognise
 from status import size, table
-from transport import Denied, Rejected, Transport, Unreachable, for_each
+from transport import OPERATOR_PORT, Denied, Rejected, Transport, Unreachable, for_each
 
-UNJOINED_PORT = 7922
 INSTALLER_ROLE = "web"  # its image is the smallest
 JOURNAL, PINNED = "installing.json", "installing_hosts"
 
@@ -93,7 +92,7 @@ class Installation:
         (self.folder / PINNED).unlink()
 
     def _transport(self, machines: list[Machine]) -> "contextlib.closing[Transport]":
-        return contextlib.closing(Transport(Cluster(self.name, UNJOINED_PORT, [machine.node for machine in machines], self.folder, PINNED)))
+        return contextlib.closing(Transport(Cluster(self.name, OPERATOR_PORT, [machine.node for machine in machines], self.folder, PINNED)))
 
     def _on_all(self, step: Callable[[Transport, Machine], None]) -> None:
         machines = {machine.node: machine for machine in self.machines}
@@ -107,7 +106,7 @@ class Installation:
 
     def _examine_unjoined(self, machine: Machine, data_mib: int) -> bool:
         """Whether the machine has booted our disk image. The plan shows its host key, for a comparison with the console."""
-        scan = subprocess.run(["ssh-keyscan", "-T", "15", "-t", "ed25519", "-p", str(UNJOINED_PORT), machine.endpoint],
+        scan = subprocess.run(["ssh-keyscan", "-T", "15", "-t", "ed25519", "-p", str(OPERATOR_PORT), machine.endpoint],
                               capture_output=True, text=True, errors="replace", check=False)
         if not (found := re.search(r"(?m)^[^#\s]+ (ssh-ed25519 \S+)$", scan.stdout)):
             return False
@@ -198,9 +197,9 @@ class Installation:
             raise ClientError(f"{error}. Load that key into ssh-agent, or name it as IdentityFile for `Host *.{self.name}` in ~/.ssh/config. "
                               f"To use another operator-key, {again} first") from None
         except Rejected:
-            raise machine.error(f"another system than its installer responds at port {UNJOINED_PORT}") from None
+            raise machine.error(f"another system than its installer responds at port {OPERATOR_PORT}") from None
         except ClientError as error:
-            raise ClientError(f"{error}. Open TCP port {UNJOINED_PORT} in any firewall on the way, or reset the machine") from None
+            raise ClientError(f"{error}. Open TCP port {OPERATOR_PORT} in any firewall on the way, or reset the machine") from None
         recognise(machine, machine.system_disk, facts["disks"], "system")
         machine.key, machine.tunnel_key = str(facts.get("key")), str(facts.get("tunnel_key"))
         if not all(re.fullmatch("[A-Za-z0-9+/]{43}=", key) for key in (machine.key, machine.tunnel_key)):

@@ -9,6 +9,7 @@ import sys
 
 import all_nodes
 import clusters
+import connect
 import create
 import dashboard
 import defaults
@@ -45,6 +46,9 @@ def manage_clusters(command: Command) -> int:
         case ["connect", cluster_file, host_keys]:
             cluster = clusters.connect(cluster_file, host_keys)
             return answer(command, f"pinned the host keys of {len(cluster.vms)} nodes; next: supervisor -H {cluster.name} status")
+        case ["connect", address]:
+            command.allow("--yes")
+            return answer(command, connect.run(command, address))
         case ["create", machines_file]:
             command.allow("--images", "--restore", "--yes")
             return answer(command, create.run(command, machines_file))
@@ -58,7 +62,7 @@ def manage_clusters(command: Command) -> int:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
     raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, "
-                     "`cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+                     "`cluster connect ADDRESS`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 
 def refuse_extras(command: Command, arguments: int, *options: str) -> None:

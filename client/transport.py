@@ -16,8 +16,9 @@ import time
 from collections.abc import Callable, Sequence
 from typing import IO, Any, TypeVar
 
-from clusters import ClientError, Cluster, Node
+from clusters import HOST_KEY, ClientError, Cluster, Node
 
+OPERATOR_PORT = 7922  # the default, and that of a node that has not joined
 SSH_FAILED = 255
 RESPONSE_S = 60
 RESPONSE_BYTES = 16 << 20  # a compromised node must not fill this machine's memory
@@ -75,6 +76,8 @@ def ssh_config(cluster: Cluster) -> str:
 def connection_error(node: Node, messages: str) -> Unreachable:
     if node.role != "host" and "IDENTIFICATION HAS CHANGED" in messages:
         return Rejected(f"{node.name}: its host key is not the pinned one. If you changed its secret-key, run `supervisor cluster connect` again")
+    if node.role != "host" and f"host key is known for {node.name} " in messages:
+        return Rejected(f"{node.name}: its host key is not pinned: run `supervisor cluster connect` again")
     if node.role != "host" and "_operator@" in messages and "Permission denied" in messages:
         return Denied(f"{node.name}: permission denied: none of your SSH keys is an operator-key there")
     return Unreachable(f"{node.name}: {'; '.join(messages.strip().splitlines()[-3:]) or 'ssh has failed'}")
@@ -114,7 +117,7 @@ class Transport:
         self._scratch.cleanup()
 
     def _socket(self, node: Node) -> pathlib.Path:
-        return self._folder / f"{node.name}.sock"
+        return self._folder / f"{self.cluster.nodes.index(node)}.sock"
 
     def _ssh(self, node: Node, flags: Sequence[str], command: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
         options = list(ALWAYS)
@@ -141,6 +144,20 @@ class Transport:
                         messages.seek(0)
                         raise connection_error(node, messages.read(1 << 16).decode("utf-8", "replace"))
                     time.sleep(0.02)
+
+    def host_key(self, node: Node) -> str:
+        """The key that the node shows, whatever is pinned. Unlike ssh-keyscan, this obeys ssh_config. It does not log in."""
+        shown = self._folder / f"{node.name}.key"
+        options = (f"UserKnownHostsFile={shown}", "StrictHostKeyChecking=accept-new", "HashKnownHosts=no", "HostKeyAlgorithms=ssh-ed25519",
+                   "PreferredAuthentications=none", "ControlMaster=no")
+        with tempfile.TemporaryFile() as messages:
+            process = self._ssh(node, [f"-o{option}" for option in options], ["version"], stdin=subprocess.DEVNULL, stdout=messages, stderr=messages)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(RESPONSE_S)
+            if shown.exists() and (found := HOST_KEY.match(shown.read_text("utf-8", "replace"))):
+                return f"{found[2]} {found[3]}"
+            messages.seek(0)
+            raise connection_error(node, messages.read(1 << 16).decode("utf-8", "replace"))
 
     def shut_down(self, node: Node, verb: str) -> None:
         """Sends `reboot` or `poweroff`. The node may end the command before it responds, so its complaint is only shown."""

@@ -196,6 +196,70 @@ def test_a_node_cannot_pass_for_another_whatever_ssh_config_says(cluster, tmp_pa
     cluster.run("--node=php1", "version", cluster=str(folder))
 
 
+@pytest.fixture
+def laptop(cluster):
+    """Gives the folder of a client that has only the admin's key."""
+    cluster.folder("new").mkdir(parents=True)
+    shutil.copy(cluster.folder("admin") / "ssh_config", cluster.folder("new"))
+    yield cluster.folder("new")
+    shutil.rmtree(cluster.folder("new"))
+
+
+def connect_at_terminal(cluster, address, typed):
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, typed)
+    done = subprocess.run(cluster.command("cluster", "connect", address, key="new"), stdin=terminal, capture_output=True, text=True,
+                          timeout=3 * DEADLINE_S, check=False)
+    os.close(keyboard)
+    os.close(terminal)
+    return done
+
+
+def test_a_new_laptop_needs_a_key_and_one_address(cluster, laptop):
+    """The commands that printed the cluster file and the host keys needed the lost folder."""
+    refused = connect_at_terminal(cluster, cluster.network.address(3), b"no\n")
+    assert refused.returncode == 1 and os.listdir(laptop) == ["ssh_config"], refused.stderr
+    for _, fingerprint, name, _ in map(str.split, output("ssh-keygen", "-lf", cluster.folder("admin") / "known_hosts").splitlines()):
+        assert re.search(rf"{name} .* {re.escape(fingerprint)} +new", refused.stderr), refused.stderr
+    assert connect_at_terminal(cluster, f"{cluster.network.address(3)}:7922", b"yes\n").returncode == 0
+    for name in ("known_hosts", "cluster.json"):
+        assert (laptop / name).read_text() == (cluster.folder("admin") / name).read_text()
+    cluster.run("version", key="new")
+
+
+def test_connect_learns_the_name_of_the_cluster(cluster, laptop):
+    (laptop / "ssh_config").unlink()
+    command = cluster.command("cluster", "connect", cluster.network.address(0), "--yes", key="new", cluster=None)
+    said = output("ssh-agent", "sh", "-ec", 'ssh-add -q "$0"; "$@"', cluster.directory / "admin", *command)
+    assert "next: supervisor -H testing status" in said and (laptop / "cluster.json").exists()
+
+
+def test_connect_replaces_a_pinned_key_only_at_a_terminal_and_by_a_known_node(cluster, laptop):
+    other = " ".join(cluster.public("stranger").split()[:2])
+    (laptop / "known_hosts").write_text(pinned := re.sub("data1 .*", f"data1 {other}", cluster.host_keys.read_text()))
+    for number, message in ((0, "not pinned for the cluster testing"), (1, "does not accept another host key for data1")):
+        assert message in cluster.run("cluster", "connect", cluster.network.address(number), "--yes", key="new", code=1).stderr
+    assert (laptop / "known_hosts").read_text() == pinned
+    assert "CHANGED" in connect_at_terminal(cluster, cluster.network.address(1), b"yes\n").stderr
+    cluster.run("--node=data1", "version", key="new")
+
+
+def test_connect_works_while_a_node_is_down_and_does_not_trust_it_later(cluster, laptop):
+    cluster.stop("web1")
+    assert "of 3 of 4 nodes" in cluster.run("cluster", "connect", cluster.network.address(0), "--yes", key="new").stdout
+    cluster.start("web1")
+    cluster.wait_well()
+    assert "its host key is not pinned" in cluster.run("--node=web1", "version", key="new", code=255).stderr
+
+
+def test_connect_names_what_is_wrong(cluster, laptop):
+    address = cluster.network.address(0)
+    for word, how, code, message in ((f"{address}:ssh", {}, 2, "ADDRESS:PORT"), ("a\nProxyCommand x", {}, 1, "expected an IPv4 address"),
+                                     (f"{address}:9", {}, 255, "refused"), (address, {"key": "stranger"}, 255, "permission denied")):
+        assert message in cluster.run("cluster", "connect", word, "--yes", **{"key": "new"} | how, code=code).stderr
+    assert os.listdir(laptop) == ["ssh_config"]
+
+
 def test_a_jump_host_an_agent_and_a_hosts_own_sshd_work(cluster, tmp_path):
     """The client runs on php1, from where only the jump host leads in."""
     folder = shutil.copytree(cluster.folder("admin"), tmp_path / "copy")

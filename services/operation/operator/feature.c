@@ -212,6 +212,8 @@ static const struct verb verbs[] = {
 	 "boot new images, node by node", .role = VERB_LOCAL},
 	{"cluster", cmd_client, "defaults [--yes]", "add the settings that new clusters get",
 	 .role = VERB_LOCAL},
+	{"cluster", cmd_client, "connect ADDRESS[:PORT] [--yes]",
+	 "register the cluster of that node", .role = VERB_LOCAL},
 	{"cluster", cmd_client, "connect FILE FILE", "register a cluster file and host keys",
 	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "list", "list the clusters that -H knows", .role = VERB_LOCAL},
