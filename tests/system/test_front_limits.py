@@ -104,6 +104,26 @@ def test_purged_pages_count_until_their_readers_leave(node):
     wait_for("room", lambda: fetch(next(paths)) == "miss")
 
 
+def test_a_site_whose_pages_cannot_be_counted_stores_none(node):
+    """A failed watch was only logged, and the page then counted for nothing."""
+    paths = (f"/name.txt?{number}" for number in itertools.count())
+    page = node.in_run("page-cache/c.example/unreadable")
+
+    def fetch():
+        return node.ask(next(paths), "c.example").getheader("X-Page-Cache")
+
+    assert fetch() == "miss"
+    page.with_name("new").write_bytes(bytes(100000))
+    page.with_name("new").chmod(0)
+    page.with_name("new").rename(page)
+    wait_for("nothing is stored", lambda: fetch() == "pass: full")
+    wait_for("the alarm", lambda: "the pages of c.example cannot be counted" in node.supervised.ctl("why").stdout)
+    page.unlink()
+    assert fetch() == "pass: full"
+    assert node.supervised.ctl("restart", "page-cache").returncode == 0
+    assert fetch() == "miss"
+
+
 def test_long_headers_make_no_long_line_in_the_log(node):
     """One such request once stopped the site's log."""
     text = "\xe4" * 15000

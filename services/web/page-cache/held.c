@@ -27,6 +27,7 @@ static const char *pages;
 static int changes;
 static void *watches;
 static uint64_t total_bytes[32768]; /* by the site's port */
+static bool unknown[32768];
 
 static int compare(const void *a, const void *b)
 {
@@ -51,8 +52,10 @@ static void add(const char *path, uint32_t events, struct watch wanted)
 {
 	wanted.id = inotify_add_watch(changes, path, events);
 	if (wanted.id < 0) {
-		if (errno != ENOENT)
+		if (errno != ENOENT || events != IN_DELETE_SELF) { /* a page may be gone already */
 			log_warn("watch %s", path);
+			unknown[wanted.port] = true;
+		}
 		return;
 	}
 	struct watch *old = find(wanted.id), *watch = malloc(sizeof(*watch));
@@ -99,10 +102,13 @@ void held_watch(const struct cluster *cluster)
 		memcpy(directory.site, cluster->share[i].name, NAME_BYTES);
 		snprintf(path, sizeof(path), "%s/%s", pages, directory.site);
 		mkdir(path, 0700); /* nginx may not have got that far */
+		unknown[directory.port] = false;
 		add(path, IN_MOVED_TO, directory);
 		const int fd = tree_open(AT_FDCWD, path);
-		if (fd < 0 || tree_close(fd, tree_walk(fd, 0, &directory, add_page)) < 0)
+		if (fd < 0 || tree_close(fd, tree_walk(fd, 0, &directory, add_page)) < 0) {
 			log_warn("read %s", path);
+			unknown[directory.port] = true;
+		}
 	}
 }
 
@@ -136,4 +142,9 @@ void held_update(const struct cluster *cluster)
 uint64_t held_bytes(const struct cluster_share *site)
 {
 	return total_bytes[site->port];
+}
+
+bool held_is_known(const struct cluster_share *site)
+{
+	return !unknown[site->port];
 }

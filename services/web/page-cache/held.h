@@ -18,5 +18,7 @@ void held_watch(const struct cluster *cluster);
 /* When the descriptor is readable. */
 void held_update(const struct cluster *cluster);
 uint64_t held_bytes(const struct cluster_share *site);
+/* False from a failed watch until held_watch() succeeds. The site must store nothing then. */
+bool held_is_known(const struct cluster_share *site);
 
 #endif

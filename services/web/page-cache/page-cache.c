@@ -143,6 +143,15 @@ static void set_alarm(struct service *s)
 		snprintf(text, sizeof(text),
 			 "page-cache: too many pages are slow, so others were not cached or "
 			 "renewed; see `supervisor top`");
+	for (size_t i = 0; i < s->context.cluster->share_count; i++) {
+		const struct cluster_share *site = &s->context.cluster->share[i];
+		if (!held_is_known(site) && cache_is_on(site))
+			snprintf(
+				text, sizeof(text),
+				"page-cache: the pages of %s cannot be counted, so none is stored; "
+				"see `log page-cache`, then `restart page-cache`",
+				site->name);
+	}
 	for (size_t i = 0; i < s->context.cluster->node_count; i++)
 		if (s->peer[i].ignored >= ALARM_TRIES)
 			snprintf(text, sizeof(text),

@@ -118,6 +118,8 @@ bool pages_reserve(const struct cluster_share *site, uint64_t bytes, uint64_t sh
 	struct usage *usage = &shared->usage[site->port];
 	const uint64_t now_ms = loop_now_ms();
 
+	if (!held_is_known(site))
+		return false;
 	bytes += PAGE_BYTES;
 	if (!usage->measured_ms ||
 	    (usage->bytes + bytes > share_bytes && now_ms >= usage->measured_ms + MEASURE_MS)) {
