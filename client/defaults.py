@@ -7,7 +7,8 @@ import cluster_file
 # Only for a new cluster: the lease cannot change while it runs, and its sites keep their PHP.
 # The lease lets a data node pause for 2.4 s, and its disk for 18 s.
 OF_CLUSTER = {"lease": "6s", "php-version": "8.4"}
-OF_SITES = {"idle-stop": "15m", "ports": "by-user", "unknown-hosts": "refuse", "new-site": "quota=5G balance=sticky rewrite=front-controller"}
+OF_SITES = {"idle-stop": "15m", "ports": "by-user", "unknown-hosts": "refuse", "new-site": "quota=5G balance=sticky rewrite=front-controller",
+            "client-requests": "100"}
 
 
 def missing(top: str, settings: dict[str, str]) -> str:
@@ -29,5 +30,6 @@ def added_to(text: str) -> str:
 
     top, *sections = cluster_file.sections(text)
     users = collections.Counter(map(user, sections))
-    lines = missing(top, OF_SITES | {"ports": ""})  # sites that share a user would share a port, and `site add` finds a free one anyway
+    # Sites that share a user would share a port, and `site add` finds a free one anyway. A balancer may give all clients one address.
+    lines = missing(top, OF_SITES | {"ports": "", "client-requests": ""})
     return f"{top.rstrip()}\n{lines}\n" + "".join(map(adapted, sections))

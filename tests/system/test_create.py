@@ -85,6 +85,7 @@ def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
     new = client.defaults.added_to(old)
     client.clusters.summarize(new, "cluster.conf")
     assert client.cluster_file.values(new, "idle-stop") == ["15m", *["never"] * 4] and "refuse" not in new
+    assert "client-requests" not in new, "behind a TCP balancer it would limit all clients together"
     assert client.defaults.added_to(new) == new
 
 

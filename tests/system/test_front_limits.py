@@ -86,6 +86,15 @@ def test_a_crowd_of_slow_readers_is_cheap_and_leaves_room_for_other_sites(node):
         assert node.ask("/", "alive.invalid").status == 200
 
 
+def test_one_client_cannot_fill_the_node():
+    """lighttpd is done with these requests at once. Only nginx can count them."""
+    front = Front("client-requests = 10\n" + sites(**dict.fromkeys("abcde", "")))
+    front.change("nginx/sites.conf.in", "%{front.requests}", "20")
+    with front, contextlib.ExitStack() as stack:
+        assert sum(stall(stack, f"{name}.example", "/name.txt") for name in "abcde" * 5) == 10
+        assert [front.ask("/name.txt", source=source).status for source in ("127.0.0.1", "127.0.0.20")] == [429, 200]
+
+
 def test_purged_pages_count_until_their_readers_leave(node):
     node.file("c.example", "large.php", "<?php header('Content-Type: image/png'); echo random_bytes(500000);")
     paths = (f"/large.php?{number}" for number in itertools.count())

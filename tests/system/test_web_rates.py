@@ -51,6 +51,14 @@ def test_an_ipv6_client_is_its_network(site):
     assert [status(site, client, "/", host="c.example") for client in (first, same, other)] == [200, 429, 200]
 
 
+def test_an_ipv4_address_in_ipv6_form_is_that_address(site):
+    """All of them once counted as one /64."""
+    if not site.front:
+        pytest.skip("lighttpd ignores this form in X-Forwarded-For")
+    clients = "::ffff:203.0.113.20", "203.0.113.20", "::ffff:203.0.113.21"
+    assert [status(site, client, "/", host="c.example") for client in clients] == [200, 429, 200]
+
+
 def test_a_client_that_waits_is_served_again(site):
     for expected in (429, 200):
         wait_for(f"status {expected}", lambda: site.ask("/", host="e.example").status == expected)

@@ -273,6 +273,10 @@ const struct key web_top_keys[] = {
 	 "addresses or networks of proxies whose X-Forwarded-For and X-Forwarded-Proto headers are "
 	 "trusted",
 	 .at = AT(proxies), .each = value_network},
+	{"client-requests", "`none`",
+	 "limit of concurrent requests of one client address on each web node, over all sites", 0,
+	 KIND_NUMBER, .at = AT(client_requests), .least = 1, .most = UINT16_MAX, .none = "none",
+	 .words = "requests"},
 	{0},
 };
 #undef AT

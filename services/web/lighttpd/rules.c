@@ -47,8 +47,10 @@ static void put_behind(FILE *out, const struct cluster_share *site)
 		put_rule(out, "password-file", web->passwords.word[i]);
 }
 
-char *site_rules(struct arena *arena, const struct cluster_share *site, bool behind)
+char *site_rules(struct arena *arena, const struct cluster *cluster,
+		 const struct cluster_share *site)
 {
+	const struct web_settings *top = web_settings(cluster);
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out = open_memstream(&text, &size);
@@ -58,6 +60,8 @@ char *site_rules(struct arena *arena, const struct cluster_share *site, bool beh
 	fprintf(out, "name=%s port=%u requests=%u", site->name, site->port,
 		web_site(site)->requests);
 	fprintf(out, " post=%llu", (unsigned long long)php_post_bytes(site));
+	if (top->client_requests)
+		fprintf(out, " client-requests=%u", top->client_requests);
 	put_rule(out, "root", web_site(site)->root);
 	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
@@ -72,7 +76,7 @@ char *site_rules(struct arena *arena, const struct cluster_share *site, bool beh
 	put_each(out, "no-php", &web_site(site)->no_php, 1);
 	put_each(out, "password", &web_site(site)->passwords, 2);
 	put_each(out, "front-controller", &web_site(site)->front_controllers, 1);
-	if (behind)
+	if (top->front)
 		put_behind(out, site);
 	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;
 	free(text);

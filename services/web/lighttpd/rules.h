@@ -5,6 +5,7 @@
  *
  *   name, port, root, requests  once, `name` first
  *   post                     the largest body, in bytes
+ *   client-requests          if the cluster has that limit
  *   rewrite                  if the site has any front controller
  *   closed, no-php           once for each pattern
  *   rate-limit, login-limit  as in struct web_site
@@ -18,6 +19,7 @@
 #include "src/site/site.h"
 
 /* NULL: out of memory. */
-char *site_rules(struct arena *arena, const struct cluster_share *site, bool behind);
+char *site_rules(struct arena *arena, const struct cluster *cluster,
+		 const struct cluster_share *site);
 
 #endif

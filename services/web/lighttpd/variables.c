@@ -115,7 +115,7 @@ static bool read_no_php(struct expansion *e)
 
 static bool read_rules(struct expansion *e)
 {
-	return variable_add(e, site_rules(e->arena, e->site, web_settings(e->cluster)->front));
+	return variable_add(e, site_rules(e->arena, e->cluster, e->site));
 }
 
 static bool read_cache(struct expansion *e)
@@ -132,9 +132,17 @@ static bool read_hsts(struct expansion *e)
 	return seconds == 0 || variable_add_number(e, seconds);
 }
 
+static bool read_client_requests(struct expansion *e)
+{
+	const uint32_t most = web_settings(e->cluster)->client_requests;
+
+	return most == 0 || variable_add_number(e, most);
+}
+
 const struct variable web_variables[] = {
 	{"balance", OF_CLUSTER, FORM_TEXT, .at = offsetof(struct web_settings, balance)},
 	{"trusted-proxies", OF_CLUSTER, FORM_WORDS, .at = offsetof(struct web_settings, proxies)},
+	{"client-requests", OF_CLUSTER, FORM_LIST, .read = read_client_requests},
 	{"passwords", OF_CLUSTER, FORM_LIST, .read = read_password_service},
 	{"share.no-php", OF_SITE, FORM_LIST, .read = read_no_php},
 	{"share.closed", OF_SITE, FORM_LIST, .read = read_closed},
