@@ -3,6 +3,7 @@
 #include "services/nfs/nfsd/feature.h"
 #include "services/nfs/share/feature.h"
 #include "services/node/address/feature.h"
+#include "services/node/balancer/feature.h"
 #include "services/node/check/feature.h"
 #include "services/node/clock/feature.h"
 #include "services/node/hetzner/feature.h"
@@ -48,7 +49,7 @@ const struct feature *const features[] = {
 	&backup_feature,      &database_feature,     &mail_feature,	 &php_cgi_feature,
 	&wake_feature,	      &lighttpd_feature,     &nginx_feature,	 &page_cache_feature,
 	&backends_feature,    &certificates_feature, &https_feature,	 &ssh_feature,
-	&operator_feature,    &machine_feature,	     &network_feature,	 &hetzner_feature,
+	&operator_feature,    &machine_feature,	     &network_feature,	 &hetzner_feature, &balancer_feature,
 	&monitor_feature,     &notify_feature,	     &dashboard_feature, &syslog_feature,
 	&import_feature,      &vm_feature,	     &kernel_feature,	 NULL,
 };

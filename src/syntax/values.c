@@ -246,6 +246,12 @@ bool value_network(const struct place *place, const char *text)
 	return place_expected(place, text, "addresses or networks such as 192.0.2.0/24");
 }
 
+bool value_network4(const struct place *place, const char *text)
+{
+	return strchr(text, ':') ? place_expected(place, text, "an IPv4 address or network")
+				 : value_network(place, text);
+}
+
 bool value_key(const struct place *place, const char *text, uint8_t out[KEY_BYTES])
 {
 	uint8_t key[KEY_BYTES];

@@ -35,6 +35,7 @@ bool value_prefix6(const struct place *place, const char *text,
 		   struct ipv6_prefix *out); /* "2001:db8::1/64" */
 /* An address of either kind, alone or with a prefix length. */
 bool value_network(const struct place *place, const char *text);
+bool value_network4(const struct place *place, const char *text); /* only IPv4 */
 bool value_key(const struct place *place, const char *text,
 	       uint8_t out[KEY_BYTES]); /* base64, RFC 4648 */
 /* All of the line, blanks included; in quotes as elsewhere, where it has a # after a blank. */

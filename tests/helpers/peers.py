@@ -1,4 +1,4 @@
-"""Real servers that a cluster talks to: Debian's REST server of restic, Prometheus and rsyslog, and an SMTP server."""
+"""Real servers that a cluster talks to: Debian's REST server of restic, HAProxy, Prometheus and rsyslog, and an SMTP server."""
 
 import contextlib
 import email
@@ -50,6 +50,11 @@ def rest_server(folder, address, *options):
     folder.mkdir(exist_ok=True)
     (folder / ".htpasswd").write_text("hosting:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n")
     return program("/usr/bin/restic-rest-server", "--path", folder, "--listen", address, *options)
+
+
+def haproxy(folder, settings):
+    (folder / "haproxy.cfg").write_text(settings)
+    return program("/usr/sbin/haproxy", "-db", "-f", folder / "haproxy.cfg")
 
 
 def prometheus(folder, address, targets):

@@ -5,13 +5,18 @@ import http.client
 import json
 import pathlib
 import signal
+import socket
+import sys
 import time
 
 import pytest
 
 import test_backends
-from supervised import free_port, shipped_service, wait_for
+from supervised import TOP, free_port, shipped_service, wait_for
 from test_backends import DUTY, Site
+
+sys.path.append(f"{TOP}/tests/helpers")
+import peers  # noqa: E402
 
 pytestmark = test_backends.pytestmark
 
@@ -35,6 +40,22 @@ def status(web):
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", web.port, timeout=60)) as connection:
         connection.request("GET", "/")
         return connection.getresponse().status
+
+
+@pytest.mark.parametrize("header", ["", "send-proxy check-send-proxy", "send-proxy-v2 check-send-proxy"])
+def test_haproxy_checks_it_with_or_without_a_proxy_header(web, tmp_path, header):
+    """Some providers' balancers send the header with each check."""
+    def result():
+        with socket.socket(socket.AF_UNIX) as stats, contextlib.suppress(OSError):
+            stats.connect(f"{tmp_path}/stats")
+            stats.sendall(b"show stat\n")
+            return stats.makefile().read()
+        return ""
+
+    settings = (f"global\n stats socket {tmp_path}/stats\nlisten web\n bind {tmp_path}/web\n timeout connect 60s\n timeout client 60s\n"
+                f" timeout server 60s\n option httpchk\n server web1 127.0.0.1:7080 check port {web.port} {header}\n")
+    with peers.running(peers.haproxy(tmp_path, settings)):
+        wait_for("a good check", lambda: ",L7OK,200," in result())
 
 
 def test_a_restart_for_new_settings_counts_only_if_it_fails(web):

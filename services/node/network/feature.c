@@ -126,12 +126,6 @@ static const struct key member_keys[] = {
 	{0},
 };
 
-static bool is_network(const struct place *place, const char *word)
-{
-	return strchr(word, ':') ? place_expected(place, word, "an IPv4 address or network")
-				 : value_network(place, word);
-}
-
 #define AT(member) offsetof(struct network_settings, member)
 static const struct key top_keys[] = {
 	{"network", "`plain`",
@@ -145,10 +139,10 @@ static const struct key top_keys[] = {
 	 0, KIND_PORT, .at = AT(health_port), .least = 1024, .most = 32767},
 	{"operator-from", "anywhere",
 	 "addresses or networks that the firewall admits to `operator-port`", REPEATS,
-	 .at = AT(operator_from), .each = is_network},
+	 .at = AT(operator_from), .each = value_network4},
 	{"sites-may-reach", "none",
 	 "link-local, metadata or cluster addresses that the firewall opens to all sites", REPEATS,
-	 .at = AT(sites_may_reach), .each = is_network, .none = "none"},
+	 .at = AT(sites_may_reach), .each = value_network4, .none = "none"},
 	{0},
 };
 

@@ -1,9 +1,19 @@
 #include "services/node/ssh/connections.h"
 
+#include <arpa/inet.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/wait.h>
 
 #include "src/base/log.h"
+
+const char *connection_source(const struct connection *connection, char text[INET6_ADDRSTRLEN])
+{
+	const bool ipv4 = IN6_IS_ADDR_V4MAPPED(&connection->source);
+
+	return inet_ntop(ipv4 ? AF_INET : AF_INET6, connection->source.s6_addr + (ipv4 ? 12 : 0),
+			 text, INET6_ADDRSTRLEN);
+}
 
 struct connection *connections_admit(struct connections *all, const struct in6_addr *source)
 {

@@ -19,6 +19,8 @@ struct connections {
 	struct connection place[CONNECTIONS_MAX];
 };
 
+/* Writes the source's address in its usual form, and returns `text`. */
+const char *connection_source(const struct connection *connection, char text[INET6_ADDRSTRLEN]);
 /* A free place, for the caller to fill. NULL: a limit is reached, which is logged now and then. */
 struct connection *connections_admit(struct connections *all, const struct in6_addr *source);
 /* Frees the places of the processes that have ended. */

@@ -2,12 +2,14 @@
  * SSH at the web address, for customers' files: each connection is handed to a php node, where the
  * sites' files can be written.
  *
- *   supervisor worker ssh-forward PORT ADDRESS…
+ *   supervisor worker ssh-forward [--balancer=NETWORK]… PORT ADDRESS…
  *
  * Which of the nodes is alive the kernel sees to (backends/gate.h), as for lighttpd. Who
  * comes is told in one line before all else, "PROXY TCP4 …" of the PROXY protocol, version 1, since
  * the php node sees this machine only. Guessing keys is hopeless; but a source gets only so many
  * connections at once that the others always find room.
+ *
+ * A socket with another port than PORT is for the balancers, which send such a header themselves.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -22,6 +24,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/node/balancer/feature.h"
+#include "services/node/balancer/header.h"
 #include "services/node/ssh/connections.h"
 #include "services/node/ssh/feature.h"
 #include "src/base/log.h"
@@ -32,6 +36,9 @@
 
 #define OF_A_SOURCE_MAX 16
 #define FIRST_SOCKET	3 /* sd_listen_fds(3) */
+#define SOCKETS_MAX	16
+#define WAITING_MAX	64
+#define BALANCER	"--balancer="
 #define CONNECT_S	3
 #define PIECE_BYTES	(64 * 1024)
 
@@ -74,8 +81,7 @@ static bool introduce(int fd, const struct connection *from, uint16_t port)
 	char source[INET6_ADDRSTRLEN] = "", line[128];
 	const bool ipv4 = IN6_IS_ADDR_V4MAPPED(&from->source);
 
-	inet_ntop(ipv4 ? AF_INET : AF_INET6, from->source.s6_addr + (ipv4 ? 12 : 0), source,
-		  sizeof(source));
+	connection_source(from, source);
 	int length = snprintf(line, sizeof(line), "PROXY TCP%d %s %s %u %u\r\n", ipv4 ? 4 : 6,
 			      source, ipv4 ? "0.0.0.0" : "::", from->port, port);
 	return socket_send_all(fd, line, (size_t)length);
@@ -159,51 +165,129 @@ static int serve(int client, const struct connection *from, uint16_t port, char 
 
 /* ---- the process that accepts ---- */
 
-static void take(int socket, uint16_t port, char **address, int count)
+struct forwarder {
+	char **balancer, **node;
+	int balancers, nodes;
+	uint16_t port;
+	/* The sockets, then the balancers' connections without a header yet. The oldest gives way. */
+	struct pollfd wait[SOCKETS_MAX + WAITING_MAX];
+	struct connection peer[WAITING_MAX];
+	size_t oldest;
+};
+
+static void forward(const struct forwarder *f, int client, const struct connection *from)
+{
+	struct connection *place = connections_admit(&connections, &from->source);
+
+	if (!place)
+		return;
+	*place = *from;
+	place->pid = subprocess_fork(SUBPROCESS_TIED);
+	if (place->pid == 0) {
+		for (size_t i = SOCKETS_MAX; i < SOCKETS_MAX + WAITING_MAX; i++)
+			if (f->wait[i].fd >= 0 && f->wait[i].fd != client)
+				close(f->wait[i].fd);
+		_exit(serve(client, from, f->port, f->node, f->nodes));
+	}
+	if (place->pid < 0) {
+		log_warn("fork");
+		place->pid = 0;
+	}
+}
+
+static bool is_balancer(const struct forwarder *f, const struct in6_addr *source)
+{
+	struct in_addr address;
+
+	memcpy(&address, source->s6_addr + 12, sizeof(address));
+	for (int i = 0; IN6_IS_ADDR_V4MAPPED(source) && i < f->balancers; i++)
+		if (balancer_has(f->balancer[i] + strlen(BALANCER), address))
+			return true;
+	return false;
+}
+
+static uint16_t port_of(int socket)
+{
+	struct sockaddr_in6 own = {0};
+
+	getsockname(socket, (struct sockaddr *)&own, &(socklen_t){sizeof(own)});
+	return ntohs(own.sin6_port);
+}
+
+static void take(struct forwarder *f, int socket)
 {
 	struct connection from;
 	int client = accept_from(socket, &from);
 
 	if (client < 0)
 		return;
-	struct connection *place = connections_admit(&connections, &from.source);
-	if (!place) {
+	if (f->balancers == 0 || port_of(socket) == f->port) {
+		forward(f, client, &from);
+	} else if (is_balancer(f, &from.source)) {
+		struct pollfd *place = &f->wait[SOCKETS_MAX + f->oldest];
+		const int waited = place->fd;
+		*place = (struct pollfd){.fd = client, .events = POLLIN};
+		f->peer[f->oldest] = from;
+		f->oldest = (f->oldest + 1) % WAITING_MAX;
+		client = waited;
+	}
+	if (client >= 0)
 		close(client);
-		return;
-	}
-	*place = from;
-	place->pid = subprocess_fork(SUBPROCESS_TIED);
-	if (place->pid == 0)
-		_exit(serve(client, &from, port, address, count));
-	if (place->pid < 0) {
-		log_warn("fork");
-		place->pid = 0;
-	}
-	close(client);
+}
+
+/* The protocol demands that a header is sent at once. */
+static void take_header(struct forwarder *f, size_t index)
+{
+	struct pollfd *waiting = &f->wait[SOCKETS_MAX + index];
+	struct connection *from = &f->peer[index];
+	char bytes[PROXY_HEADER_BYTES], peer[INET6_ADDRSTRLEN];
+	const ssize_t n = recv(waiting->fd, bytes, sizeof(bytes), MSG_PEEK | MSG_DONTWAIT);
+	const size_t length =
+		n > 0 ? proxy_header_parse(bytes, (size_t)n, &from->source, &from->port) : 0;
+
+	if (length > 0 && socket_receive(waiting->fd, bytes, length) == (ssize_t)length)
+		forward(f, waiting->fd, from);
+	else if (n > 0)
+		log_warnx("%s: found other bytes, expected a header of the PROXY protocol",
+			  connection_source(from, peer));
+	close(waiting->fd);
+	waiting->fd = -1;
 }
 
 int ssh_forward_worker(int argc, char **argv)
 {
+	static struct forwarder f;
 	const char *given = getenv("LISTEN_FDS");
-	struct pollfd wait[16] = {{0}};
-	int64_t port, sockets = 0;
+	int64_t port = 0, sockets = 0;
 
-	if (argc < 3 || !number_in(argv[1], 1, 65535, &port) || !given ||
-	    !number_in(given, 1, sizeof(wait) / sizeof(wait[0]), &sockets)) {
-		log_warnx("expected PORT ADDRESS…, and 1 to 16 sockets to listen on");
+	f.balancer = argv + 1;
+	while (f.balancer[f.balancers] &&
+	       strncmp(f.balancer[f.balancers], BALANCER, strlen(BALANCER)) == 0)
+		f.balancers++;
+	f.nodes = argc - f.balancers - 2;
+	if (f.nodes < 1 || !number_in(f.balancer[f.balancers], 1, 65535, &port) || !given ||
+	    !number_in(given, 1, SOCKETS_MAX, &sockets)) {
+		log_warnx("expected [" BALANCER
+			  "NETWORK]… PORT ADDRESS…, and 1 to 16 sockets to listen on");
 		return 2;
 	}
-	for (int i = 0; i < sockets; i++) {
-		wait[i] = (struct pollfd){.fd = FIRST_SOCKET + i, .events = POLLIN};
-		/* Who has hung up meanwhile must not let us wait. */
-		fcntl(wait[i].fd, F_SETFL, O_NONBLOCK);
-	}
+	f.port = (uint16_t)port;
+	f.node = argv + argc - f.nodes;
+	for (int i = 0; i < SOCKETS_MAX + WAITING_MAX; i++)
+		f.wait[i] = (struct pollfd){.fd = i < sockets ? FIRST_SOCKET + i : -1,
+					    .events = POLLIN};
+	/* Who has hung up meanwhile must not let us wait. */
+	for (int i = 0; i < sockets; i++)
+		fcntl(f.wait[i].fd, F_SETFL, O_NONBLOCK);
 	worker_hear_ends();
 	for (;;) {
-		const int some = poll(wait, (nfds_t)sockets, -1);
+		const int some = poll(f.wait, SOCKETS_MAX + WAITING_MAX, -1);
 		connections_reap(&connections);
+		for (size_t i = 0; some > 0 && i < WAITING_MAX; i++)
+			if (f.wait[SOCKETS_MAX + i].revents)
+				take_header(&f, i);
 		for (int i = 0; some > 0 && i < sockets; i++)
-			if (wait[i].revents)
-				take(wait[i].fd, (uint16_t)port, argv + 2, argc - 2);
+			if (f.wait[i].revents)
+				take(&f, f.wait[i].fd);
 	}
 }

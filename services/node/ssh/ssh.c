@@ -19,6 +19,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "services/node/balancer/header.h"
 #include "services/node/ssh/connections.h"
 #include "services/node/ssh/door.h"
 #include "services/node/ssh/feature.h"
@@ -26,7 +27,6 @@
 #include "src/base/socket.h"
 #include "src/worker/worker.h"
 
-#define LINE_BYTES   108 /* the longest of the PROXY protocol, version 1 */
 #define CLIENTS_MIN  4
 #define CLIENTS_MAX  64
 #define CLIENT_BYTES (64ull << 20)
@@ -35,23 +35,18 @@
 #define LINE_S	     5
 
 /* "PROXY TCP4 203.0.113.9 …": the address. Byte by byte, for what follows is sshd's. */
-static bool read_source(int fd, char source[INET6_ADDRSTRLEN], struct in6_addr *address)
+static bool read_source(int fd, struct connection *from)
 {
 	const struct timeval most = {.tv_sec = LINE_S}, none = {0};
-	char line[LINE_BYTES] = "";
+	char line[PROXY_LINE_BYTES] = "";
 	size_t used = 0;
 
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof(most));
-	while (used < sizeof(line) - 1 && (used == 0 || line[used - 1] != '\n') &&
+	while (used < sizeof(line) && (used == 0 || line[used - 1] != '\n') &&
 	       socket_receive(fd, line + used, 1) == 1)
 		used++;
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &none, sizeof(none));
-	if (used == 0 || line[used - 1] != '\n' ||
-	    sscanf(line, "PROXY TCP%*1[46] %45s", source) != 1)
-		return false;
-	*address = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-	return strchr(source, ':') ? inet_pton(AF_INET6, source, address) == 1
-				   : inet_pton(AF_INET, source, address->s6_addr + 12) == 1;
+	return proxy_header_parse(line, used, &from->source, &from->port) > 0;
 }
 
 struct server {
@@ -94,20 +89,20 @@ static size_t most_clients(void)
 static void take(struct server *server, int fd)
 {
 	char source[INET6_ADDRSTRLEN] = "";
-	struct in6_addr address;
-	struct connection *place = read_source(fd, source, &address)
-					   ? connections_admit(&server->connections, &address)
+	struct connection from = {0};
+	struct connection *place = read_source(fd, &from)
+					   ? connections_admit(&server->connections, &from.source)
 					   : NULL;
 
 	if (!place)
 		return;
 	const pid_t pid = fork();
 	if (pid == 0)
-		_exit(serve(server, fd, source));
+		_exit(serve(server, fd, connection_source(&from, source)));
 	if (pid < 0)
 		log_warn("fork");
 	else
-		*place = (struct connection){.pid = pid, .source = address};
+		*place = (struct connection){.pid = pid, .source = from.source};
 }
 
 int ssh_worker(int argc, char **argv)

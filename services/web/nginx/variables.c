@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include <sys/sysinfo.h>
 
+#include "services/node/balancer/feature.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
 #include "services/web/nginx/budget.h"
@@ -32,6 +33,11 @@ static bool read_service(struct expansion *e)
 static bool read_switch(struct expansion *e)
 {
 	return has_front(e) != (strcmp(e->name, "front") == 0) || variable_add(e, "");
+}
+
+static bool read_direct_balancer(struct expansion *e)
+{
+	return balancer_settings(e->cluster)->from.count == 0 || read_switch(e);
 }
 
 static bool read_direct_sites(struct expansion *e)
@@ -250,6 +256,7 @@ static bool read_text_types(struct expansion *e)
 const struct variable nginx_variables[] = {
 	{"nginx", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"direct", OF_CLUSTER, FORM_LIST, .read = read_switch},
+	{"direct.balancer", OF_CLUSTER, FORM_LIST, .read = read_direct_balancer},
 	{"direct.sites", OF_CLUSTER, FORM_LIST, .read = read_direct_sites},
 	{"direct.leases6", OF_CLUSTER, FORM_LIST, .read = read_direct_addresses},
 	{"front", OF_CLUSTER, FORM_LIST, .read = read_switch},
