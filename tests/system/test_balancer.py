@@ -14,7 +14,7 @@ import sys
 
 import pytest
 
-from front import NODES
+from front import NODES, Front, sites
 from outside import whole_log
 from supervised import BINARY, TOP, Supervised, wait_for
 from test_create import EXAMPLE, client, planned  # noqa: F401
@@ -191,6 +191,22 @@ def test_the_firewall_admits_only_the_balancer_and_keeps_sites_away(client):  # 
                 accepted.close()
         assert address == "192.0.2.1"
         assert [subprocess.run(["bash", "-c", ": </dev/tcp/192.0.2.100/7080"], user=user, check=False).returncode for user in (1001, 0)] == [1, 0]
+
+
+def test_an_alarm_says_that_all_clients_have_one_address():
+    front = Front(sites(a="", b="login-limit = none"))
+    front.change("lighttpd/served.lua.in", "BROWSER_EVERY_S = 10", "BROWSER_EVERY_S = 0")
+    with front:
+        def browse(sources, host="a.example"):
+            for number, source in enumerate(sources):
+                front.ask("/name.txt", host, source=source, User_Agent=f"Browser {number}")
+
+        browse([BALANCER] * 50, "b.example")
+        assert not front.in_run("access-log/.one-address").exists()
+        browse([STRANGER] + [BALANCER] * 50)
+        wait_for("the alarm", lambda: f"one-address: nearly all clients come from {BALANCER}," in front.supervised.ctl("why").stdout)
+        browse(f"127.0.1.{n}" for n in range(1, 11))
+        wait_for("its end", lambda: "nearly all clients" not in front.supervised.ctl("why").stdout)
 
 
 @pytest.mark.parametrize("lines, expected", [

@@ -116,6 +116,7 @@ static void warn(const struct cluster *cluster, struct config_report *warnings)
 }
 
 static const struct worker workers[] = {
+	{"one-address", one_address_worker},
 	{"passwords", passwords_worker},
 	{"spool", spool_worker},
 	{0},

@@ -64,6 +64,7 @@ const char *web_header_instead(const char *name, size_t length);
 extern const struct key web_top_keys[], web_site_keys[];
 extern const struct variable web_variables[];
 
+int one_address_worker(int argc, char **argv);
 int passwords_worker(int argc, char **argv);
 int spool_worker(int argc, char **argv);
 
