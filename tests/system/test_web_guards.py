@@ -16,7 +16,7 @@ import urllib.parse
 import pytest
 
 import test_sandbox
-from front import both_ways
+from front import Front, both_ways
 from supervised import wait_for
 from test_web_server import CLUSTER, TELL, Site, pytestmark  # noqa: F401
 
@@ -300,6 +300,28 @@ def test_an_operators_copy_of_a_released_file_works_and_is_safe(own):
             assert site.enter(path).status in (400, 401, 403), path
         assert site.ask("/.well-known/acme-challenge/x?p=7", "c.example").status == 404
         assert site.enter("/members/page.php", "anna:secret").body == b"MARKER"
+
+
+@pytest.mark.parametrize("front, own", [(False, None), (False, "served.lua.in"), (False, "lighttpd.service"), (False, "lighttpd.conf.in"),
+                                        (True, None), (True, "served.lua.in"), (True, "behind.lua.in")])
+def test_redirects_and_headers_hold_with_a_copy_of_a_released_file(front, own):
+    cluster = CLUSTER.replace("cache = 1h\n", "cache = 1h\nhsts = 1\n").replace("balance = sticky\n", "https = redirect\n")
+    site = Front(cluster) if front else Site(cluster, own=[RELEASED / own] if own else [])
+    if front and own:
+        site.supervised.write(f"services/lighttpd/{own}", (RELEASED / own).read_text())
+    with site:
+        site.file("b.example", "style.css", "p {}")
+        site.file("b.example", "own.php", "<?php header('Strict-Transport-Security: max-age=5');")
+        for path, host, expected in (("/old.html?a", "b.example", (301, "/new?a")), ("/sale", "b.example", (302, "/winter%20sale")),
+                                     ("/x", "old.example", (301, "//b.example/x")), ("/x?y", "c.example", (301, "https://c.example/x?y")),
+                                     ("/.well-known/acme-challenge/x", "c.example", (404, None))):
+            response = site.ask(path, host)
+            assert (response.status, response.getheader("Location")) == expected
+        response = site.enter("/style.css")
+        assert [response.getheader(name) for name in ("Cache-Control", "Strict-Transport-Security", "X-Frame-Options")] == [
+            "max-age=3600", "max-age=86400", "SAMEORIGIN"]
+        # lighttpd's own module adds a second one, and so differed from the front proxy.
+        assert own == "lighttpd.conf.in" or site.enter("/own.php").getheader("Strict-Transport-Security") == "max-age=5"
 
 
 def test_an_early_error_gets_the_page_of_its_own_site(site):

@@ -25,12 +25,11 @@ static void put_each(FILE *out, const char *key, const struct words *values, siz
 		put_rule(out, key, values->word[i]);
 }
 
-/* For behind.lua.in. */
-static void put_behind(FILE *out, const struct cluster_share *site)
+/* For web-rules.lua. */
+static void put_web_rules(FILE *out, const struct cluster_share *site)
 {
 	const struct web_site *web = web_site(site);
 
-	put_rule(out, "balance", web->balance);
 	put_each(out, "redirect", &web->redirects, 1);
 	put_each(out, "header", &web->headers, 1);
 	if (web->https_only)
@@ -39,6 +38,14 @@ static void put_behind(FILE *out, const struct cluster_share *site)
 		fprintf(out, " hsts=%u", web->hsts_days * 86400);
 	if (web->cache_ms)
 		fprintf(out, " cache=%u", web->cache_ms / 1000);
+}
+
+/* For behind.lua.in. */
+static void put_behind(FILE *out, const struct cluster_share *site)
+{
+	const struct web_site *web = web_site(site);
+
+	put_rule(out, "balance", web->balance);
 	if (web->cached)
 		put_rule(out, "cached", "");
 	if (site_can_rest(site))
@@ -76,6 +83,7 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	put_each(out, "no-php", &web_site(site)->no_php, 1);
 	put_each(out, "password", &web_site(site)->passwords, 2);
 	put_each(out, "front-controller", &web_site(site)->front_controllers, 1);
+	put_web_rules(out, site);
 	if (top->front)
 		put_behind(out, site);
 	char *copy = fclose(out) == 0 ? arena_strndup(arena, text, size) : NULL;

@@ -1,5 +1,5 @@
 /*
- * A site's rules, as served.lua gets them with each request: words KEY=VALUE with one blank
+ * A site's rules, as served.lua and web-rules.lua get them: words KEY=VALUE with one blank
  * between them. A value is percent-encoded, so it is the same text in lighttpd's configuration, in
  * a header and in Lua.
  *
@@ -11,6 +11,9 @@
  *   rate-limit, login-limit  as in struct web_site
  *   password                 once for each path, in the order of the site's `passwords`
  *   front-controller         once for each folder of `front-controllers`
+ *   redirect                 twice for each: from, to
+ *   header                   once for each line
+ *   https, hsts, cache       if they are set; the last two in seconds
  */
 #ifndef SUPERVISOR_SERVICES_LIGHTTPD_RULES_H
 #define SUPERVISOR_SERVICES_LIGHTTPD_RULES_H

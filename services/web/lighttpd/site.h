@@ -29,6 +29,8 @@ bool site_names(struct arena *arena, const struct cluster_share *share, struct w
 char *site_hosts(struct arena *arena, const struct cluster *cluster,
 		 const struct cluster_share *share);
 /*
+ * Only an operator's copy of an earlier lighttpd.conf.in uses the next two.
+ *
  * Pair `index` of the share's redirects, as an element of url.redirect; of two host names, as what
  * follows `$HTTP["host"]`. NULL with errno ENOMEM.
  */
