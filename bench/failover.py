@@ -267,6 +267,8 @@ class Bench:
     def __init__(self, options, results):
         self.options, self.results = options, results
         self.cluster = nodes.Cluster(options.directory, options.plain or self.needs_plain)
+        if not self.cluster.plain:
+            self.cluster.environment = {"DEMO_OPTIONS": "client-requests = none"}  # all its clients have one address
         self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None).machines
         self.deaths, self.clients = [], []
 

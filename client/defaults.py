@@ -1,14 +1,9 @@
-"""The settings of a new cluster. Pure. The program's own defaults stay as they are, so that old files keep their meaning."""
+"""Adds the settings of a new cluster (default_settings.py) to a cluster file. Pure."""
 
 import collections
 
 import cluster_file
-
-# Only for a new cluster: the lease cannot change while it runs, and its sites keep their PHP.
-# The lease lets a data node pause for 2.4 s, and its disk for 18 s.
-OF_CLUSTER = {"lease": "6s", "php-version": "8.4"}
-OF_SITES = {"idle-stop": "15m", "ports": "by-user", "unknown-hosts": "refuse", "new-site": "quota=5G balance=sticky rewrite=front-controller",
-            "client-requests": "100"}
+from default_settings import OF_SITES
 
 
 def missing(top: str, settings: dict[str, str]) -> str:

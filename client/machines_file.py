@@ -11,6 +11,7 @@ import cluster_file
 import defaults
 import vm_plan
 from clusters import ClientError
+from default_settings import OF_CLUSTER, OF_SITES
 from machine import Machine, disk_name
 from vm_plan import VmPlan
 
@@ -193,11 +194,11 @@ def free_network(order: Order) -> ipaddress.IPv4Network:
 def render(order: Order, database: bool) -> str:
     network = free_network(order)
     common = [server for server in order.machines[0].nameservers if all(server in one.nameservers for one in order.machines)]
-    own = {"network": "wireguard", "database": "db" * database, "nameserver": " ".join(common[:3]),
+    own = {"database": "db" * database, "nameserver": " ".join(common[:3]),
            "health-port": "" if order.web_address else HEALTH_PORT,
            "voters": "data1 data2 witness" if order.machines[-1].role == "witness" else "data1 data2 php1 php2 web1"}
     # The sites of a backup keep their meaning.
-    text = order.top + defaults.missing(order.top, defaults.OF_CLUSTER | ({} if order.sites else defaults.OF_SITES) | own)
+    text = order.top + defaults.missing(order.top, OF_CLUSTER | ({} if order.sites else OF_SITES) | own)
     for machine in order.machines:
         text = cluster_file.add_node(text, machine, network)
     for name, (number, role, prefer) in ADDRESSES.items():

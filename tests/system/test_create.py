@@ -60,7 +60,7 @@ def test_a_new_cluster_takes_2000_sites_and_the_manual_has_its_settings(client):
     text = planned(client, EXAMPLE)
     assert "quota = 5G" in text.partition("[site ")[2]
     client.clusters.summarize(text + "".join(f"[site s{n}.example]\naddress = nfs-b\nuser = {n}\n" for n in range(1002, 3001)), "cluster.conf")
-    for key, value in (client.defaults.OF_CLUSTER | client.defaults.OF_SITES).items():
+    for key, value in (client.machines_file.OF_CLUSTER | client.machines_file.OF_SITES).items():
         assert re.search(rf"\| `{key}` \| \[?`{value}`", (TOP / "docs/start/install.md").read_text())
     own = planned(client, EXAMPLE + 'new-site = "closed=/a /b" database=no\n')
     assert own.endswith("user = 1001\nclosed = /a /b\ndatabase = no\n")
