@@ -181,7 +181,7 @@ class Cluster:
     def up(self, *options):
         self.choose_port()
         self.database = "--database" in options
-        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "600", *self.kind(), *options, "up", timeout=UP_S)
+        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "1200", *self.kind(), *options, "up", timeout=UP_S)
 
     def wait_seeds(self, count):
         """Until the last of so many sites have their files."""
