@@ -397,7 +397,7 @@ stage_analyze() {
 # operator's word, once.
 soak_disks() {
 	local fault
-	chaos_arguments=(--seed 1)
+	chaos_arguments=(--plain --seed 1)
 	while read -r fault; do
 		chaos_arguments+=(--fault "$fault")
 	done < <(/usr/bin/python3 tests/chaos/chaos.py --list | grep -E '^disk of |given up|^data.* paused')
