@@ -52,7 +52,7 @@ class Size:
 
 
 EMPTY, TENTH = Size("empty", 3, 0, 0), Size("tenth", 11, 50, 30000)
-FULL = Size("full", 101, 50, 300000, ("a.*", "s[12]*", "s[34]*", "s[56]*", "[bsw][.o7-9]*"))
+FULL = Size("full", 101, 50, 300000, ("s[12]*", "s[34]*", "s[56]*", "[bsw][.o7-9]*", "a.*"))
 
 
 def say(text):
@@ -207,6 +207,7 @@ class Cluster(nodes.Cluster):
             return int(wait_for(f"{node} reads", lambda: time.sleep(5) or counts(node)[before:], LONG_S)[0])
 
         part = self.size.parts[len(self.files_read) % len(self.size.parts)]
+        self.favour_data()
         self.apply_with("", part)
         self.files_read[part], = set(at_once(*(lambda node=node: read(node) for node in of_role("data"))))
         for node in of_role("data"):

@@ -131,12 +131,15 @@ def test_a_site_is_saved(aged, figure):
 @pytest.mark.kernel_faults("stall")
 def test_chaos(aged):
     aged.fill_caches()
-    assert sum(aged.files_read.values()) == aged.size.files
     end = time.monotonic() + CHAOS_S
     with clients(aged) as run:
         for step in itertools.takewhile(lambda _: time.monotonic() < end, faults.schedule(1, FAMILIES)):
             aged.favour_data()
             assert run.one(*step)
+
+
+def test_both_nodes_have_read_every_file(aged):
+    assert sum(aged.files_read.values()) == aged.size.files
 
 
 def test_wordpress_is_served_and_all_rows_are_there(aged):
