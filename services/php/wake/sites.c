@@ -181,8 +181,10 @@ static void start_probe(struct waker *w, const struct cluster_share *site)
 	const pid_t pid = vacant ? probe_start(&address) : 0;
 	if (pid < 0)
 		log_warn("fork");
-	if (pid > 0)
-		*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms};
+	if (pid <= 0)
+		return;
+	*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms};
+	w->first_to_probe = (size_t)(site - w->context.cluster->share) + 1;
 }
 
 /* New connections are caught first, so none can slip in after the look. */
@@ -344,9 +346,11 @@ int sites_step(struct waker *w)
 		if (w->probe[i].pid)
 			follow_probe(w, &w->probe[i]);
 	plan_decide(&w->room, w->sleeper, cluster->share_count);
-	for (size_t i = 0; i < cluster->share_count; i++)
+	for (size_t k = 0, first = w->first_to_probe; k < cluster->share_count; k++) {
+		const size_t i = (first + k) % cluster->share_count;
 		if (w->sleeper[i].verdict)
 			follow_verdict(w, &cluster->share[i]);
+	}
 	if (w->untold)
 		tell_supervisor(w);
 	for (size_t i = 0; i < cluster->share_count; i++) {

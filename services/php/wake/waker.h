@@ -22,6 +22,7 @@ struct waker {
 	const struct cluster_share *site_at[STEER_PORTS]; /* that can rest, and is not suspended */
 	struct sleeper sleeper[CLUSTER_SHARES_MAX];
 	struct probe probe[PROBES_MAX];
+	size_t first_to_probe; /* sites take turns: those that never respond would hold all places */
 	struct room room;
 	int cgroups;
 	time_t tasks_until; /* the last minute whose tasks were noted */
