@@ -84,14 +84,14 @@ def exchange(port, source, data):
     return b""
 
 
-@pytest.fixture(scope="module", params=["no", "yes"], ids=["direct", "front"])
+@pytest.fixture(scope="module", params=["no", "yes", "yes\nclient-connections = 400"], ids=["direct", "front", "limited"])
 def web(request, tmp_path_factory):
     peers.packages()
     s = secure_site({"srv/a.example/index.php": TELL, "srv/a.example/xmlrpc.php": "<?php", "srv/a.example/file.txt": "text"})
     s.pair, s.acme = trusted_authority(s, tmp_path_factory.mktemp("authority"))
     change_cluster(s, top=f"{TOP_LINES}front-proxy = {request.param}", a="login-limit = 2/24h\nrate-limit = /file.txt 1/24h")
     with s, Inside(f"/proc/{s.main_pid()}/ns/net"):
-        for name in ("https", "lighttpd", "php-cgi@a.example", *["nginx"] * (request.param == "yes")):
+        for name in ("https", "lighttpd", "php-cgi@a.example", *["nginx"] * (request.param != "no")):
             s.wait_state(name, "ready")
         subprocess.run(["truncate", "-s", "1G", f"/proc/{s.main_pid()}/root/srv/a.example/large.bin"], check=True)
         subprocess.run(["ip", "addr", "add", "2001:db8::5/128", "dev", "lo", "nodad"], check=True)

@@ -5,6 +5,7 @@ import itertools
 import pathlib
 import socket
 import struct
+import subprocess
 
 import pytest
 
@@ -93,6 +94,33 @@ def test_one_client_cannot_fill_the_node():
     with front, contextlib.ExitStack() as stack:
         assert sum(stall(stack, f"{name}.example", "/name.txt") for name in "abcde" * 5) == 10
         assert [front.ask("/name.txt", source=source).status for source in ("127.0.0.1", "127.0.0.20")] == [429, 200]
+
+
+def test_one_client_cannot_fill_the_node_with_headers_that_never_end():
+    """nginx counts a request only when it has its headers."""
+    def is_served(source):
+        with contextlib.suppress(ConnectionError):
+            return front.ask("/name.txt", source=source).status == 200
+
+    def hold(source, port):
+        connection = stack.enter_context(socket.create_connection(("127.0.0.1", port), 60, (source, 0)))
+        with contextlib.suppress(ConnectionError):
+            connection.sendall(b"GET / HTTP/1.1\r\nHost: b" if port == 80 else b"\x16\x03\x01")
+
+    front = Front("client-connections = 10\n" + sites(b=""))
+    front.change("nginx/nginx.conf.in", "%{front.connections}", "64")
+    front.change("nginx/nginx.conf.in", "%{front.workers}", "1")
+    front.change("nginx/nginx.conf.in", "client_header_timeout 20s", "client_header_timeout 1h")
+    with front:
+        with contextlib.ExitStack() as stack:
+            for source, port in [*[("127.0.0.20", 80), ("127.0.0.20", 443)] * 50, *[("127.0.0.9", 80)] * 15]:  # the last is a trusted-proxy
+                hold(source, port)
+            assert [is_served(f"127.0.0.{n}") for n in (20, 21, 9)] == [None, True, True]
+        wait_for("it is served again", lambda: is_served("127.0.0.20"))
+        server = front.tell("/")["server"]
+        assert (server["SERVER_ADDR"], server["SERVER_PORT"]) == ("127.0.0.1", "80")
+        assert front.supervised.ctl("restart", "nginx").returncode == 0
+        assert {"0.0.0.0%lo:82", "0.0.0.0%lo:83"} <= set(subprocess.check_output(["ss", "-ltn"], text=True).split())
 
 
 def test_purged_pages_count_until_their_readers_leave(node):

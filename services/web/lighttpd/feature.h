@@ -15,8 +15,9 @@ struct web_settings {
 	const char *balance; /* of sites that do not set it */
 	bool front;	     /* nginx is in front of lighttpd */
 	bool refuses_unknown_hosts;
-	struct words proxies;	  /* addresses, maybe with a prefix length */
-	uint32_t client_requests; /* concurrent ones on a web node; 0: no limit */
+	struct words proxies;	     /* addresses, maybe with a prefix length */
+	uint32_t client_requests;    /* concurrent ones on a web node; 0: no limit */
+	uint32_t client_connections; /* the same */
 };
 
 static inline struct web_settings *web_settings(const struct cluster *cluster)

@@ -277,6 +277,11 @@ const struct key web_top_keys[] = {
 	 "limit of concurrent requests of one client address on each web node, over all sites", 0,
 	 KIND_NUMBER, .at = AT(client_requests), .least = 1, .most = UINT16_MAX, .none = "none",
 	 .words = "requests"},
+	{"client-connections", "`none`",
+	 "limit of open connections of one client address on each web node; implies `front-proxy`",
+	 0, KIND_NUMBER, .at = AT(client_connections), .least = 1, .most = UINT16_MAX,
+	 .none = "none", .words = "connections",
+	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{0},
 };
 #undef AT

@@ -50,18 +50,60 @@ static bool read_direct_sites(struct expansion *e)
 	return good;
 }
 
-static bool read_direct_addresses(struct expansion *e)
+static bool add_addresses6(struct expansion *e)
 {
 	char text[INET6_ADDRSTRLEN];
 	bool good = true;
 
-	for (size_t i = 0; good && !has_front(e) && i < e->cluster->address_count; i++) {
+	for (size_t i = 0; good && i < e->cluster->address_count; i++) {
 		const struct cluster_address *address = &e->cluster->address[i];
 		if (strcmp(address->role, "web") == 0 && address->address6.length > 0)
 			good = variable_add(e, inet_ntop(AF_INET6, &address->address6.address, text,
 							 sizeof(text)));
 	}
 	return good;
+}
+
+static bool read_direct_addresses(struct expansion *e)
+{
+	return has_front(e) || add_addresses6(e);
+}
+
+static uint32_t client_connections(const struct expansion *e)
+{
+	return web_settings(e->cluster)->client_connections;
+}
+
+static bool read_client_connections(struct expansion *e)
+{
+	return !client_connections(e) || variable_add_number(e, client_connections(e));
+}
+
+static bool read_stream(struct expansion *e)
+{
+	return (!client_connections(e) && balancer_settings(e->cluster)->from.count == 0) ||
+	       variable_add(e, "");
+}
+
+static bool read_inner_ports(struct expansion *e)
+{
+	return !client_connections(e) || (variable_add_number(e, NGINX_INNER_HTTP) &&
+					  variable_add_number(e, NGINX_INNER_HTTPS));
+}
+
+static bool read_http_port(struct expansion *e)
+{
+	return variable_add_number(e, client_connections(e) ? NGINX_INNER_HTTP : 80);
+}
+
+static bool read_https_port(struct expansion *e)
+{
+	return variable_add_number(e, client_connections(e) ? NGINX_INNER_HTTPS : 443);
+}
+
+static bool read_http_addresses(struct expansion *e)
+{
+	return client_connections(e) || add_addresses6(e);
 }
 
 static bool read_sites(struct expansion *e)
@@ -260,6 +302,12 @@ const struct variable nginx_variables[] = {
 	{"direct.sites", OF_CLUSTER, FORM_LIST, .read = read_direct_sites},
 	{"direct.leases6", OF_CLUSTER, FORM_LIST, .read = read_direct_addresses},
 	{"front", OF_CLUSTER, FORM_LIST, .read = read_switch},
+	{"client-connections", OF_CLUSTER, FORM_LIST, .read = read_client_connections},
+	{"front.stream", OF_CLUSTER, FORM_LIST, .read = read_stream},
+	{"front.inner-ports", OF_CLUSTER, FORM_LIST, .read = read_inner_ports},
+	{"front.http-port", OF_CLUSTER, FORM_VALUE, .read = read_http_port},
+	{"front.https-port", OF_CLUSTER, FORM_VALUE, .read = read_https_port},
+	{"front.listen6", OF_CLUSTER, FORM_LIST, .read = read_http_addresses},
 	{"front.sites", OF_CLUSTER, FORM_LIST, .read = read_sites},
 	{"front.passwords", OF_CLUSTER, FORM_LIST, .read = read_sites},
 	{"front.hosts", OF_CLUSTER, FORM_LIST, .read = read_hosts},
