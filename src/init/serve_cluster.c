@@ -5,9 +5,13 @@
 #include <string.h>
 
 #include "src/base/log.h"
+#include "src/config/timers.h"
 #include "src/init/cluster.h"
 #include "src/init/drain.h"
 #include "src/init/why.h"
+
+#define PATIENCE_MS   6000
+#define CONNECT_TRIES 3 /* if both ends of DRBD connect at once, they wait and try again */
 
 static const struct supervisor *seen; /* by the fill functions */
 static struct why reasons;
@@ -578,6 +582,16 @@ static enum progress of_discard(bool late, char *text, size_t bytes)
 	}
 	snprintf(text, bytes, "waits for %s, which has to let the link come up again", peer);
 	return late ? PROGRESS_STUCK : PROGRESS_UNDER_WAY;
+}
+
+uint64_t cluster_patience_ms(const struct control_request *request)
+{
+	struct timers timers;
+
+	if (request->verb != CONTROL_DISCARD)
+		return PATIENCE_MS;
+	timers_derive(&timers, cluster_view()->cluster, 0);
+	return PATIENCE_MS + (uint64_t)CONNECT_TRIES * timers.drbd_connect_int;
 }
 
 enum progress cluster_progress(const struct supervisor *sv, const struct control_request *request,

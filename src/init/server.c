@@ -519,7 +519,7 @@ static void serve_cluster(struct client *client, const struct control_request *r
 		client->request = *request;
 		client->reload = 0;
 		client->waiting = true;
-		client->late_ms = loop_now_ms() + CLUSTER_PATIENCE_MS;
+		client->late_ms = loop_now_ms() + cluster_patience_ms(request);
 		set_due();
 		answer_if_done(client);
 	}
