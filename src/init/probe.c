@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
@@ -233,16 +234,43 @@ static void note_timeout_of_check(struct instance *instance)
 	note_result(instance, PROBE_BAD, text);
 }
 
-/* How long its main process could have run and others did: the second number of its schedstat, in
+/* How long a process could have run and others did: the second number of its schedstat, in
  * nanoseconds. 0 where the kernel does not count that. */
-static uint64_t waited_for_a_processor_ms(const struct instance *instance)
+static uint64_t waited_for_a_processor_ms(long pid)
 {
-	char path[32], text[96];
+	char path[48], text[96];
 
-	snprintf(path, sizeof(path), "/proc/%d/schedstat", (int)instance->pid);
+	snprintf(path, sizeof(path), "/proc/%ld/schedstat", pid);
 	small_file_read(AT_FDCWD, path, text, sizeof(text));
 	const char *second = strchr(text, ' ');
 	return second ? strtoull(second, NULL, 10) / 1000000 : 0;
+}
+
+/* The mean of its first children: in a server such as nginx, they do the work. With the sum, two
+ * that spin on one processor would never run out of time. */
+static uint64_t children_waited_ms(long pid)
+{
+	char path[64], list[96], *end = NULL;
+	uint64_t sum_ms = 0, count = 0;
+
+	snprintf(path, sizeof(path), "/proc/%ld/task/%ld/children", pid, pid);
+	small_file_read(AT_FDCWD, path, list, sizeof(list));
+	for (long child = strtol(list, &end, 10); child > 0 && *end == ' ';
+	     child = strtol(end, &end, 10), count++)
+		sum_ms += waited_for_a_processor_ms(child);
+	return count ? sum_ms / count : 0;
+}
+
+/* The longer of the two waits since the last call. */
+static uint64_t note_waits(struct instance *instance)
+{
+	struct probe *probe = &instance->probe;
+	const uint64_t main_ms = probe->waited_ms, children_ms = probe->children_waited_ms;
+
+	probe->waited_ms = waited_for_a_processor_ms(instance->pid);
+	probe->children_waited_ms = children_waited_ms(instance->pid);
+	return MAX(MAX(probe->waited_ms, main_ms) - main_ms,
+		   MAX(probe->children_waited_ms, children_ms) - children_ms);
 }
 
 /* The event that follows at once from a check that could not be started; HEALTH_EVENTS: none, it
@@ -254,7 +282,7 @@ static enum health_event run_check(struct instance *instance)
 
 	probe->is_check = true;
 	probe->timed_out = false;
-	probe->waited_ms = waited_for_a_processor_ms(instance);
+	note_waits(instance);
 	if (start_child(instance, &instance->def->check, &what) == 0) {
 		probe->lost = false;
 		return HEALTH_EVENTS;
@@ -399,7 +427,7 @@ void probe_excuse_start(const struct instance *instance, struct life *life)
 	    cgroup_cpu_us(instance->cgroup_fd) / 1000 < instance->policy.start_timeout_ms)
 		life_extend(life, life->since_ms,
 			    instance->policy.start_timeout_ms +
-				    waited_for_a_processor_ms(instance));
+				    waited_for_a_processor_ms(instance->pid));
 }
 
 bool probe_is_stuck(const struct instance *instance)
@@ -411,13 +439,12 @@ bool probe_is_stuck(const struct instance *instance)
 static void excuse_check(struct instance *instance, uint64_t now_ms)
 {
 	struct probe *probe = &instance->probe;
-	const uint64_t waited_ms = waited_for_a_processor_ms(instance);
+	const uint64_t waited_ms = note_waits(instance);
 
 	if (waits_for_a_disk(instance))
 		health_postpone(&probe->health, &probe->policy, now_ms);
-	else if (waited_ms > probe->waited_ms)
-		health_extend(&probe->health, waited_ms - probe->waited_ms);
-	probe->waited_ms = waited_ms;
+	else if (waited_ms > 0)
+		health_extend(&probe->health, waited_ms);
 }
 
 void probe_timers(struct instance *instance, uint64_t now_ms)

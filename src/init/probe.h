@@ -35,6 +35,7 @@ struct probe {
 	uint32_t again_after_ms;	      /* readiness: the pause after the next try in vain */
 	uint64_t again_at_ms;		      /* … and its end; 0: none */
 	uint64_t waited_ms; /* for a processor, when the check began or was last extended */
+	uint64_t children_waited_ms; /* likewise */
 	struct health health;
 	struct health_policy policy;
 	enum probe_result result;     /* of the last check of this run of the service */

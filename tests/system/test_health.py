@@ -139,13 +139,14 @@ http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
 
 
 @pytest.mark.timed("it loads a processor")
-def test_a_check_does_not_blame_a_service_for_waiting_for_the_processor():
-    """A restart would cut off the clients of a busy server. One that spins is restarted all the same."""
+@pytest.mark.parametrize("before", ["", "import os\nif os.fork(): os.wait()"], ids=["itself", "its child"])
+def test_a_check_does_not_blame_a_service_for_waiting_for_the_processor(before):
+    """A restart would cut off the clients of a busy server, and did with nginx. One that spins is restarted all the same."""
     port, pinned = free_port(), f"cpu-affinity = {min(os.sched_getaffinity(0))}\n"
     hogs = {f"hog{number}": f'kind = daemon\nstart = /bin/sh -c "while :; do :; done"\nafter = web\n{pinned}' for number in range(5)}
     services = {"web": web(port, f"http 127.0.0.1:{port} /", pinned, 1, "1s")} | hogs
     s = supervised(services, " ".join(["log", *services]))
-    put(s, "run/web.py", WORKING)
+    put(s, "run/web.py", before + WORKING)
     put(s, "run/mood", "0.4")
     with s:
         for name in hogs:
