@@ -93,9 +93,7 @@ static bool set_card(struct parser *parser, const struct place *place, const cha
 {
 	struct network_node *node = parser_node(parser, place);
 
-	if (node && node->card_count == CARDS_MAX)
-		return place_wrong(place, "found more than %d cards", CARDS_MAX);
-	return node && card_parse(parser->arena, place, value, &node->card[node->card_count++]);
+	return node && cards_add_line(&node->cards, parser->arena, place, value);
 }
 
 static bool set_endpoint(struct parser *parser, const struct place *place, const char *value)
@@ -113,8 +111,8 @@ static bool set_tunnel_key(struct parser *parser, const struct place *place, con
 
 static const struct key member_keys[] = {
 	{"card", "`eth0`",
-	 "network card as `MAC ADDRESS/LENGTH [via GATEWAY] [mtu N]`; MAC may be `any`, and the "
-	 "address `dhcp`",
+	 "an address or a route of a network card, such as `MAC ADDRESS/LENGTH via GATEWAY` or "
+	 "`any dhcp`",
 	 REPEATS, .set = set_card},
 	{"endpoint", "none",
 	 "IPv4 address at which other nodes and operators reach the node, with `network = "
@@ -156,7 +154,7 @@ static const char *node_problem(const struct cluster *cluster, size_t index)
 
 	if (strcmp(node->role, "host") == 0)
 		return "a role other than host, which has no tunnel";
-	if (!own->card_count || !node->endpoint.s_addr ||
+	if (!own->cards.count || !node->endpoint.s_addr ||
 	    sodium_is_zero(own->tunnel_key, KEY_BYTES))
 		return "the keys card, endpoint and tunnel-key";
 	if (!is_inside(cluster, node->address.address) ||
@@ -187,11 +185,12 @@ static void resolve(struct parser *parser)
 
 	if (!settings->wireguard) {
 		for (size_t i = 0; i < cluster->node_count; i++)
-			if (cluster->node[i].endpoint.s_addr)
-				config_report_add(
-					parser->report, parser->file,
-					parser->entry_line[SECTION_NODE][i],
-					"found an endpoint, expected network = wireguard too");
+			if (cluster->node[i].endpoint.s_addr ||
+			    cards_have_ipv6(&network_node(cluster, &cluster->node[i])->cards))
+				config_report_add(parser->report, parser->file,
+						  parser->entry_line[SECTION_NODE][i],
+						  "found an endpoint or a card with IPv6, expected "
+						  "network = wireguard too");
 		if (settings->operator_from.count || settings->sites_may_reach.count)
 			config_report_add(
 				parser->report, parser->file, 0,
@@ -213,7 +212,8 @@ static void resolve(struct parser *parser)
 			       "an address in the nodes' network: only a web address may be "
 			       "public");
 		if (address->address6.length)
-			expect(parser, line, "no address6: the cards have no IPv6");
+			expect(parser, line,
+			       "no address6: each web node has its IPv6 address in a `card` line");
 	}
 }
 
@@ -227,14 +227,15 @@ static bool read_interface(struct expansion *e)
 {
 	if (!e->self)
 		return variable_add(e, "eth0");
-	const struct network_node *node = network_node(e->cluster, e->self);
+	const struct cards *cards = &network_node(e->cluster, e->self)->cards;
 
 	if (network_settings(e->cluster)->wireguard)
 		return variable_add(e, CLUSTER_LINK);
-	for (size_t i = 0; i < node->card_count; i++)
-		if (node->card[i].address.address.s_addr == e->self->address.address.s_addr)
-			return variable_add(e, card_name(i));
-	return variable_add(e, node->card_count ? card_name(0) : "eth0");
+	for (size_t i = 0; i < cards->line_count; i++)
+		if (memcmp(cards->line[i].prefix.bytes, &e->self->address.address,
+			   sizeof(struct in_addr)) == 0)
+			return variable_add(e, card_name(cards->line[i].number));
+	return variable_add(e, cards->count ? card_name(0) : "eth0");
 }
 
 /* An endpoint may be behind NAT. */
@@ -250,13 +251,30 @@ static bool read_services(struct expansion *e)
 {
 	if (!e->self)
 		return true;
-	const struct network_node *node = network_node(e->cluster, e->self);
-	bool good = !node->card_count || variable_add(e, "cards");
+	const struct cards *cards = &network_node(e->cluster, e->self)->cards;
+	bool good = !cards->count || variable_add(e, "cards");
 
-	for (size_t i = 0; good && i < node->card_count; i++)
-		good = !node->card[i].dhcp ||
-		       variable_add(e, arena_printf(e->arena, "dhcp@%s", card_name(i)));
+	for (size_t i = 0; good && i < cards->line_count; i++)
+		good = cards->line[i].kind != CARD_DHCP ||
+		       variable_add(e, arena_printf(e->arena, "dhcp@%s",
+						    card_name(cards->line[i].number)));
 	return good && (!network_settings(e->cluster)->wireguard || variable_add(e, "tunnel"));
+}
+
+bool network_read_listen6(struct expansion *e)
+{
+	char text[INET6_ADDRSTRLEN];
+	bool good = true;
+
+	if (e->self && cards_have_ipv6(&network_node(e->cluster, e->self)->cards))
+		return variable_add(e, "::");
+	for (size_t i = 0; good && i < e->cluster->address_count; i++) {
+		const struct cluster_address *address = &e->cluster->address[i];
+		if (strcmp(address->role, "web") == 0 && address->address6.length > 0)
+			good = variable_add(e, inet_ntop(AF_INET6, &address->address6.address, text,
+							 sizeof(text)));
+	}
+	return good;
 }
 
 static bool read_health(struct expansion *e)
@@ -314,6 +332,7 @@ static const struct variable variables[] = {
 	{"interface", OF_ANYBODY, FORM_VALUE, .read = read_interface},
 	{"gossip-address", OF_NODE, FORM_VALUE, .read = read_gossip_address},
 	{"network-services", OF_ANYBODY, FORM_LIST, .read = read_services},
+	{"listen6", OF_CLUSTER, FORM_LIST, .read = network_read_listen6},
 	{"health-port", OF_CLUSTER, FORM_LIST, .read = read_health},
 	{"tunnel-port", OF_CLUSTER, FORM_PORT, .at = AT(port)},
 	{"firewall", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "firewall"},

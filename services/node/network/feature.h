@@ -14,7 +14,7 @@
 #ifndef SUPERVISOR_SERVICES_NETWORK_FEATURE_H
 #define SUPERVISOR_SERVICES_NETWORK_FEATURE_H
 
-#include "services/node/network/cards.h"
+#include "services/node/network/card_line.h"
 #include "src/kernel/netlink.h"
 #include "src/site/site.h"
 
@@ -22,13 +22,15 @@
 #define TUNNEL_LINK  "wg0"
 #define VXLAN_PORT   4789
 #define PROBE_PORT   4790
+#define CARD_MISSING "this machine has no such card, or the image lacks its driver"
+
+struct expansion;
 
 extern const struct feature network_feature;
 
 struct network_node {
 	uint8_t tunnel_key[KEY_BYTES];
-	size_t card_count;
-	struct card card[CARDS_MAX];
+	struct cards cards;
 };
 
 struct network_settings {
@@ -55,6 +57,8 @@ int network_find_link(struct netlink *netlink, const struct cluster *cluster,
 		      struct netlink_link *link);
 /* The WireGuard key of a node. Cluster files hold its public key, so this must never change. */
 void network_tunnel_secret(const uint8_t node_secret[KEY_BYTES], uint8_t secret[KEY_BYTES]);
+/* The variable listen6. */
+bool network_read_listen6(struct expansion *e);
 
 int cards_worker(int argc, char **argv);
 int health_worker(int argc, char **argv);

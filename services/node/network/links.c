@@ -34,17 +34,27 @@ int link_set_mtu(struct netlink *netlink, int index, uint32_t mtu)
 	return netlink_exchange(netlink, &request, NULL, NULL);
 }
 
-int link_add_gateway(struct netlink *netlink, int index, struct in_addr gateway)
+int link_add_route(struct netlink *netlink, int index, const struct ip_prefix *network,
+		   const struct ip_prefix *gateway)
 {
-	const struct rtmsg header = {.rtm_family = AF_INET,
+	const size_t bytes =
+		network->family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+	const struct rtmsg header = {.rtm_family = network->family,
+				     .rtm_dst_len = network->length,
 				     .rtm_table = RT_TABLE_MAIN,
 				     .rtm_protocol = RTPROT_STATIC,
+				     .rtm_scope =
+					     gateway->family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
 				     .rtm_type = RTN_UNICAST,
-				     .rtm_flags = RTNH_F_ONLINK};
+				     .rtm_flags = gateway->family ? RTNH_F_ONLINK : 0};
 	struct netlink_request request;
 
-	netlink_begin(&request, RTM_NEWROUTE, CREATE, &header, sizeof(header));
-	netlink_put_u32(&request, RTA_GATEWAY, gateway.s_addr);
+	netlink_begin(&request, RTM_NEWROUTE,
+		      network->length ? NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE : CREATE, &header,
+		      sizeof(header));
+	netlink_put(&request, RTA_DST, network->bytes, bytes);
+	if (gateway->family)
+		netlink_put(&request, RTA_GATEWAY, gateway->bytes, bytes);
 	netlink_put_u32(&request, RTA_OIF, (uint32_t)index);
 	return netlink_exchange(netlink, &request, NULL, NULL);
 }

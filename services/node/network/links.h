@@ -2,12 +2,15 @@
 #ifndef SUPERVISOR_SERVICES_NETWORK_LINKS_H
 #define SUPERVISOR_SERVICES_NETWORK_LINKS_H
 
+#include "services/node/network/card_line.h"
 #include "src/kernel/netlink.h"
 
 int link_rename(struct netlink *netlink, int index, const char *name);
 int link_set_mtu(struct netlink *netlink, int index, uint32_t mtu);
-/* The default route. The gateway need not be in a network of the interface. */
-int link_add_gateway(struct netlink *netlink, int index, struct in_addr gateway);
+/* The gateway is optional, and need not be in a network of the interface. The first default route
+ * stays. Any other route replaces the one to its network, also that of an address. */
+int link_add_route(struct netlink *netlink, int index, const struct ip_prefix *network,
+		   const struct ip_prefix *gateway);
 
 /* These appear in the namespace `target`. Their UDP sockets stay in that of `netlink`. */
 int link_create_wireguard(struct netlink *netlink, int target);

@@ -5,21 +5,10 @@
 
 #include "services/node/network/feature.h"
 
-static bool same_card(const struct card *a, const struct card *b)
-{
-	return a->any == b->any && a->dhcp == b->dhcp && memcmp(a->mac, b->mac, MAC_BYTES) == 0 &&
-	       a->address.address.s_addr == b->address.address.s_addr &&
-	       a->address.length == b->address.length && a->gateway.s_addr == b->gateway.s_addr;
-}
-
 /* The name of the first key that differs; NULL: none. */
 static const char *changed_key(const struct network_node *a, const struct network_node *b)
 {
-	bool same = a->card_count == b->card_count;
-
-	for (size_t i = 0; same && i < a->card_count; i++)
-		same = same_card(&a->card[i], &b->card[i]);
-	if (!same)
+	if (!cards_equal(&a->cards, &b->cards))
 		return "card";
 	return memcmp(a->tunnel_key, b->tunnel_key, KEY_BYTES) != 0 ? "tunnel-key" : NULL;
 }

@@ -1,5 +1,7 @@
 /* Worker `@tunnel`: sets the tunnel up, follows the cluster file, and probes each peer (paths.h). */
 #include <arpa/inet.h>
+#include <errno.h>
+#include <net/if.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -155,6 +157,14 @@ static void ask_gossip(struct tunnel *tunnel)
 			   hear_member, tunnel);
 }
 
+/* `cards` has ended, and so cannot keep an alarm raised. */
+static void report_missing_card(const struct worker_context *context, char *alarm, size_t bytes)
+{
+	for (size_t i = 0; i < network_node(context->cluster, context->self)->cards.count; i++)
+		if (if_nametoindex(card_name(i)) == 0 && errno == ENODEV)
+			snprintf(alarm, bytes, "card: %s: " CARD_MISSING, card_name(i));
+}
+
 static void end_round(struct tunnel *tunnel)
 {
 	char alarm[sizeof(tunnel->alarm)] = "";
@@ -164,6 +174,7 @@ static void end_round(struct tunnel *tunnel)
 
 	if (tunnel->mtu != mtu)
 		wireguard_set_mtu(&tunnel->wireguard, tunnel->mtu);
+	report_missing_card(&tunnel->context, alarm, sizeof(alarm));
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++)
 		if (path_is_broken(&tunnel->path[i]))
 			snprintf(alarm, sizeof(alarm),

@@ -6,6 +6,7 @@
 #include <sys/sysinfo.h>
 
 #include "services/node/balancer/feature.h"
+#include "services/node/network/feature.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
 #include "services/web/nginx/budget.h"
@@ -50,23 +51,9 @@ static bool read_direct_sites(struct expansion *e)
 	return good;
 }
 
-static bool add_addresses6(struct expansion *e)
-{
-	char text[INET6_ADDRSTRLEN];
-	bool good = true;
-
-	for (size_t i = 0; good && i < e->cluster->address_count; i++) {
-		const struct cluster_address *address = &e->cluster->address[i];
-		if (strcmp(address->role, "web") == 0 && address->address6.length > 0)
-			good = variable_add(e, inet_ntop(AF_INET6, &address->address6.address, text,
-							 sizeof(text)));
-	}
-	return good;
-}
-
 static bool read_direct_addresses(struct expansion *e)
 {
-	return has_front(e) || add_addresses6(e);
+	return has_front(e) || network_read_listen6(e);
 }
 
 static uint32_t client_connections(const struct expansion *e)
@@ -103,7 +90,7 @@ static bool read_https_port(struct expansion *e)
 
 static bool read_http_addresses(struct expansion *e)
 {
-	return client_connections(e) || add_addresses6(e);
+	return client_connections(e) || network_read_listen6(e);
 }
 
 static bool read_sites(struct expansion *e)
