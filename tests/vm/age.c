@@ -12,6 +12,8 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
+#include "services/storage/ocfs2/grow.c"       // NOLINT(bugprone-suspicious-include)
+#include "services/storage/ocfs2/superblock.c" // NOLINT(bugprone-suspicious-include)
 #include "small_vm.h"
 
 #define BLOCK	   ((off_t)4096)
@@ -95,6 +97,16 @@ static void migrate(long steps)
 	put(SYSFS "discontig_bg", "prepare");
 	if (steps > 1)
 		put(SYSFS "discontig_bg", "enable");
+}
+
+static void grow(long unused)
+{
+	const int64_t added =
+		filesystem_grow(open("/dev/vda", O_RDWR | O_DIRECT), open("/data", O_RDONLY));
+	(void)unused;
+
+	need(added >= 0, "grow");
+	printf("grow %lld\n", (long long)(added >> 20));
 }
 
 /* As nfsd after a takeover. mkfs.ocfs2 has put this inode into the group of the system files. */
@@ -325,6 +337,7 @@ static void run_step(char *step)
 	} steps[] = {{"age", age},
 		     {"crowd", crowd},
 		     {"migrate", migrate},
+		     {"grow", grow},
 		     {"handle", open_by_handle},
 		     {"shred", shred},
 		     {"store", store},

@@ -94,3 +94,16 @@ def test_files_that_were_deleted_but_open_in_a_power_cut_free_their_space(ager, 
     used, = ager.run(disk, "orphans:1000 cut")["orphans"]
     ager.run(disk, f"wait:{used - 45}")
     ager.check(disk)
+
+
+def test_a_full_filesystem_grows_while_it_is_mounted(ager, tmp_path):
+    """First over a copy of the superblock, with a power cut; then to more groups than there are chains."""
+    disk = ager.format(tmp_path / "disk", "discontig-bg", 200)
+    ager.run(disk, "crowd")
+    os.truncate(disk, 1100 << 20)
+    assert ager.run(disk, "grow cut")["grow"] == [900]
+    assert ager.run(disk, "grow age:97")["age"][0] > 10
+    ager.check(disk)
+    os.truncate(disk, 40 << 30)
+    assert ager.run(disk, "grow folder:3000")["grow"] == [(40 << 10) - 1100]
+    ager.check(disk)

@@ -2,8 +2,9 @@
 
 import json
 import os
+import time
 
-from nodes import of_role, own_machines, recipe
+from nodes import of_role, own_machines, recipe, wait_for
 from test_5_storage import wait_for_pair
 
 LARGER_MIB = 2 * recipe.DATA_MIB
@@ -30,10 +31,5 @@ def test_the_filesystem_grows_into_larger_disks():
             cluster.wait_ready([node])
             wait_for_pair(cluster)
         assert cluster.page()["visits"] > before
-        for node in reversed(of_role("data")):  # the first one is to mount it first
-            cluster.demo("stop", node)
-        for node in of_role("data"):
-            cluster.demo("start", node)
-        cluster.wait_home()
-        assert cluster.page()["visits"] > before
-        assert recipe.DATA_MIB < total_mib(cluster) <= LARGER_MIB
+        wait_for("the space", lambda: total_mib(cluster) > recipe.DATA_MIB or time.sleep(1))
+        assert total_mib(cluster) <= LARGER_MIB

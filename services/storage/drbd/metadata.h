@@ -11,9 +11,12 @@ struct drbd_layout {
 	uint64_t bitmap_offset; /* bytes */
 };
 
-/* Both return -1 with errno. */
+/* All return -1 with errno. */
 int drbd_read_layout(int disk, struct drbd_layout *layout);
 /* Adds a block to the next resync. The disk must be detached. */
 int drbd_mark_block(int disk, const struct drbd_layout *layout, uint64_t block);
+/* For a partition that begins at `start` and is going to grow. Writes only beyond its old end, and
+ * returns when that is on the disk. */
+int drbd_copy_metadata(int disk, int64_t start, int64_t old_bytes, int64_t new_bytes);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Keeps an aged filesystem able to take new files: enables discontiguous groups (discontig.h), and
- * raises an alarm before the free space is too fragmented (free_space.h).
+ * Keeps an aged filesystem able to take new files: enables discontiguous groups (discontig.h), grows
+ * into larger disks (grow.h), and raises an alarm before the free space is too fragmented (free_space.h).
  *
  *   supervisor worker ocfs2-space DEVICE DIRECTORY
  */
@@ -13,12 +13,15 @@
 #include "services/storage/ocfs2/discontig.h"
 #include "services/storage/ocfs2/feature.h"
 #include "services/storage/ocfs2/free_space.h"
+#include "services/storage/ocfs2/grow.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
 
 #define PAUSE_MS     15000
 #define PAUSE_MAX_MS 600000
 #define PAUSE_FACTOR 100 /* a large disk is read for a hundredth of the time */
+#define NOT_GROWN \
+	"not-grown: the filesystem cannot use the larger disks. See `supervisor log ocfs2-space`"
 
 static const char *alarm_text(bool fragmented, bool discontiguous)
 {
@@ -30,12 +33,29 @@ static const char *alarm_text(bool fragmented, bool discontiguous)
 			       "data nodes";
 }
 
+/* The first data node does it. False: it has failed. */
+static bool grow(const struct worker_context *context, const char *path, const char *directory)
+{
+	if (context->peer && context->self->id > context->peer->id)
+		return true;
+	const int device = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+	const int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int64_t added = filesystem_grow(device, folder);
+	if (added < 0)
+		log_warn("grow the filesystem on %s", path);
+	if (added > 0)
+		log_info("the filesystem has grown by %lld MiB", (long long)(added >> 20));
+	close(folder);
+	close(device);
+	return added >= 0;
+}
+
 int ocfs2_space_worker(int argc, char **argv)
 {
 	struct worker_context context;
 	struct superblock super;
 	const char *reported = alarm_text(false, false);
-	bool enabled = false;
+	bool enabled = false, was_fragmented = false;
 
 	if (argc != 3) {
 		log_warnx("usage: ocfs2-space DEVICE DIRECTORY");
@@ -49,10 +69,13 @@ int ocfs2_space_worker(int argc, char **argv)
 		super.discontiguous = enabled;
 
 		const uint64_t begun_ms = clock_now_ms(CLOCK_MONOTONIC);
-		const int fragmented = free_space_is_fragmented(device, &super, *reported != '\0');
+		const int fragmented = free_space_is_fragmented(device, &super, was_fragmented);
 		if (fragmented < 0)
 			break;
+		was_fragmented = fragmented;
 		const char *text = alarm_text(fragmented, enabled);
+		if (!grow(&context, argv[1], argv[2]))
+			text = NOT_GROWN;
 		if (strcmp(text, reported) != 0)
 			worker_alarm(text, false);
 		reported = text;

@@ -1,4 +1,4 @@
-/* Reads the filesystem's own blocks (fs/ocfs2/ocfs2_fs.h). The device may be open with O_DIRECT. */
+/* The filesystem's own blocks (fs/ocfs2/ocfs2_fs.h). The device may be open with O_DIRECT. */
 #ifndef SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 #define SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 
@@ -20,6 +20,7 @@ struct ocfs2_block {
 struct superblock {
 	bool local; /* it belongs to one machine */
 	bool quotas;
+	bool copies;	    /* of the superblock, for emergencies */
 	bool discontiguous; /* the feature discontig-bg */
 	int64_t bytes;
 	uint64_t first_bitmap; /* the block that describes the first clusters */
@@ -27,6 +28,9 @@ struct superblock {
 
 /* 0, or -1 with errno. EUCLEAN: the block does not start with that signature. */
 int ocfs2_read_block(int device, uint64_t number, const char *signature, struct ocfs2_block *block);
+/* Returns when the block is on the disk. */
+int ocfs2_write_block(int device, uint64_t number, const struct ocfs2_block *block);
 int superblock_read(int device, struct superblock *super);
+int superblock_set_clusters(int device, uint32_t clusters);
 
 #endif

@@ -19,33 +19,19 @@
 #define LONGEST_MS (12 * 60 * 60 * 1000) /* all files are counted */
 
 /* fs/ocfs2/ocfs2_fs.h: the copies of the superblock, for emergencies. */
-#define COPY_AT	   (INT64_C(1) << 30) /* the first one; each next is four times as far */
-#define COPIES	   6
-#define GROWTH_MIN (INT64_C(16) << 20)
+#define COPY_AT (INT64_C(1) << 30) /* the first one; each next is four times as far */
+#define COPIES	6
 
-/* What the superblock says, and how large the device is. */
-struct filesystem {
-	struct superblock super;
-	int64_t device_bytes;
-};
-
-static bool look_at(const char *device, struct filesystem *found)
+static bool look_at(const char *device, struct superblock *found)
 {
 	int fd = open(device, O_RDONLY | O_CLOEXEC);
+	const bool good = fd >= 0 && superblock_read(fd, found) == 0;
 
-	found->device_bytes = fd < 0 ? -1 : blank_size(fd);
-	const bool good = found->device_bytes > 0 && superblock_read(fd, &found->super) == 0;
 	if (!good)
 		log_warn("read the superblock of %s", device);
 	if (fd >= 0)
 		close(fd);
 	return good;
-}
-
-/* A little is always left over. */
-static bool can_grow(const struct filesystem *found)
-{
-	return found->device_bytes - found->super.bytes >= GROWTH_MIN;
 }
 
 /* One superblock: the place is a sector's, so it is written whole or not at all. */
@@ -104,22 +90,14 @@ static int run(const char *program, const char *option, const char *more, const 
 	return subprocess_run((char *const *)(uintptr_t)argv);
 }
 
-static void tune(const char *option, const char *device, const char *done, const char *failed)
-{
-	if (run(TUNEFS, "--yes", option, device) == 0)
-		log_info("%s", done);
-	else
-		log_warnx("%s: " TUNEFS " failed", failed);
-}
-
 int upgrade_filesystem(const char *device)
 {
-	struct filesystem found;
+	struct superblock found;
 
 	if (!look_at(device, &found))
 		return -1;
-	const bool left = found.super.local; /* in the middle */
-	if (!left && ((found.super.quotas && !can_grow(&found)) || is_in_use(device)))
+	const bool left = found.local; /* in the middle */
+	if (!left && (found.quotas || is_in_use(device)))
 		return 0;
 	worker_extend(LONGEST_MS);
 	if (!set_owner(device, true))
@@ -128,11 +106,9 @@ int upgrade_filesystem(const char *device)
 		log_warnx(FSCK " left errors on %s", device);
 	if (!look_at(device, &found))
 		return -1;
-	if (!found.super.quotas)
-		tune("--fs-features=usrquota", device, "each site's files are counted from now on",
-		     "no quotas");
-	if (can_grow(&found))
-		tune("-S", device, "the filesystem has grown to the size of the disk",
-		     "it stays smaller than the disk");
+	if (!found.quotas && run(TUNEFS, "--yes", "--fs-features=usrquota", device) != 0)
+		log_warnx("no quotas: " TUNEFS " failed");
+	else if (!found.quotas)
+		log_info("each site's files are counted from now on");
 	return set_owner(device, false) ? 0 : -1;
 }

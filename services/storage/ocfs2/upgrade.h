@@ -1,9 +1,8 @@
 /*
  * What a filesystem can only be given while nobody has it mounted: counters of what each user
- * fills, which those of earlier releases lack, so that no site can have a quota; and the rest of a
- * disk that has become larger.
+ * fills, which those of earlier releases lack, so that no site can have a quota.
  *
- * tunefs.ocfs2 does both. It would ask a cluster manager that we have not got, so meanwhile the
+ * tunefs.ocfs2 adds them. It would ask a cluster manager that we have not got, so meanwhile the
  * filesystem says that it belongs to one machine alone. No release mounts it like that (each says
  * "cluster_stack=", which the kernel then refuses): after a power cut in the middle nobody can use
  * what is half done, and the next start finishes it.
