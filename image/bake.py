@@ -105,6 +105,7 @@ def parse_arguments(argv):
     parser.add_argument("--binary", metavar="FILE", help="the supervisor (default: build/supervisor)")
     parser.add_argument("--stock-ocfs2", action="store_true",
                         help="keep Debian's ocfs2, nfsd, dlm and drbd modules, which lose acknowledged NFS writes: for tests")  # fmt: skip
+    parser.add_argument("--older-kernel", action="store_true", help="take an older kernel if the patches do not fit the newest")
     parser.add_argument("--update", action="store_true", help="ask apt again which package versions there are")
     return parser.parse_args(argv)
 
@@ -186,6 +187,9 @@ def kernel_with_ocfs2(cache, packages, options):
             return found
         except ocfs2.Unfit as error:
             step(f"ocfs2: the fix cannot be built for kernel {record['Version']}: {error}")
+        if not options.older_kernel:
+            raise BakeError(f"the kernel patches do not fit Debian's kernel {newest}: get a newer release of supervisor. "
+                            "--older-kernel takes the last kernel that they fit, without the security fixes since then")
         earlier = ocfs2.earlier_kernels(cache, newest) if earlier is None else earlier
         if not earlier:
             raise BakeError(f"ocfs2: the fix can be built for no kernel of the archive, from {newest} down (--stock-ocfs2 does without it)")
@@ -259,9 +263,12 @@ def bake(options):
     put_modules(image.tree, modules, names)
     if options.disk:
         image.tree.file("/image/drivers", disk.drivers(modules, names))
+        if not (additions or options.role or options.binary):  # `cluster upgrade` can build it again
+            image.tree.file("/image/options", disk.options(options.parts, options.php, options.append))
     image.used.add(sbom.package(kernel_record, RELEASE))
     image.tree.file(f"/image/{sbom.NAME}", sbom.text(options.profile, image.used))
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
+    program = image.tree.read("/init")
     for source, _, destination in additions:
         image.host_files(source, destination)
 
@@ -278,7 +285,8 @@ def bake(options):
     disk.remove(options.out)
     if disk_tools:
         step(f"{role}: disk")
-        disk.write(options.out, disk_tools, disk.Content(options.profile, options.parts, memory_mib, seed))
+        disk.write(options.out, disk_tools,
+                   disk.Content(options.profile, options.parts, memory_mib, seed, disk.drivers(modules, names), program))
     total = sum(sizes.values())
     step(f"{role}: {options.out}, kernel {modules.version} {sizes['vmlinuz'] / 1e6:.1f} MB + initrd {sizes['initrd'] / 1e6:.1f} MB "
          f"= {total / 1e6:.1f} MB" + (f", for machines of {memory_mib} MiB or more" if memory_mib else "")

@@ -25,7 +25,8 @@ PARTITIONS = {"bios": (1, 1, BIOS_BOOT), "efi": (2, 8, "uefi"), "boot": (10, 2, 
 DISK_MIB = 2065
 GRUB_PREFIX = "(,gpt3)/"
 GRUB_MODULES = "part_gpt tar normal configfile linux loadenv regexp test echo sleep reboot".split()
-FILES = ("image.json", "boot.img", "slot.tar", "disk.raw", "disk.qcow2")
+FILES = ("image.json", "supervisor", "boot.img", "slot.tar", "disk.raw", "disk.qcow2")
+CHECKED = ("vmlinuz", "initrd", "boot.img", "slot.tar", "supervisor")
 
 
 class Content(NamedTuple):
@@ -33,6 +34,8 @@ class Content(NamedTuple):
     parts: list[str]
     memory_mib: int
     seed: bytes | None
+    drivers: bytes  # of drivers()
+    program: bytes  # for the machines that `cluster create` takes over: the operator's may be an ARM
 
 
 def read_seed(path: str) -> bytes:
@@ -48,7 +51,12 @@ def read_seed(path: str) -> bytes:
 
 def drivers(modules: Modules, names: list[str]) -> bytes:
     return "".join(f"{alias} {name}\n" for name in modules.closure(names) for alias in modules.aliases(name)
-                   if alias.startswith(("pci:", "virtio:"))).encode()
+                   if alias.startswith(("pci:", "virtio:", "xen:", "vmbus:")) or name == "hv_vmbus").encode()
+
+
+def options(parts: list[str], php: list[str], append: str) -> bytes:
+    """One on each line."""
+    return "\n".join([*(f"--with={name}" for name in parts), *(f"--php={name}" for name in php), *[f"--append={append}"] * bool(append)]).encode()
 
 
 def tar(files: dict[str, bytes]) -> bytes:
@@ -138,12 +146,15 @@ def remove(folder: str) -> None:
 def write(folder: str, tools: Tools, content: Content) -> None:
     """Adds FILES to a folder that has vmlinuz, initrd and cmdline."""
     out = pathlib.Path(folder).absolute()
-    command_line = "rdinit=/boot-from-disk console=tty0 " + (out / "cmdline").read_text("utf-8").strip()
+    # gpt: the kernel reads the copy of a partition table that a power cut has torn.
+    command_line = "rdinit=/boot-from-disk gpt console=tty0 " + (out / "cmdline").read_text("utf-8").strip()
     name, slot = slot_archive(out, content.profile, command_line)
     (out / "slot.tar").write_bytes(slot)
+    (out / "supervisor").write_bytes(content.program)
+    (out / "supervisor").chmod(0o755)
     (out / "boot.img").write_bytes(write_raw(out / "disk.raw", tools, {"boot": boot_archive(content.seed), "a": slot}))
     run([tools.path("/usr/bin/qemu-img"), "convert", "-f", "raw", "-O", "qcow2", str(out / "disk.raw"), str(out / "disk.qcow2")])
-    checksums = {file: hashlib.blake2b((out / file).read_bytes()).hexdigest() for file in ("vmlinuz", "initrd", "boot.img", "slot.tar")}
+    checksums = {file: hashlib.blake2b((out / file).read_bytes()).hexdigest() for file in CHECKED}
     facts = {"id": name, "parts": content.parts, "memory_mib": content.memory_mib, "disk_mib": DISK_MIB, "command_line": command_line,
-             "blake2b": checksums}
+             "blake2b": checksums, "drivers": content.drivers.decode().split()[::2]}
     (out / "image.json").write_text(json.dumps(facts, indent=1) + "\n", "utf-8")

@@ -362,7 +362,7 @@ class Cluster:
             pass
         os.makedirs(directory, exist_ok=True)
         say(f"baking the image for role {role}")
-        command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--out", directory]
+        command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--older-kernel", "--out", directory]
         command += [] if self.plain else production.IMAGE_OPTIONS
         if role == "data" and wants_database(self.shares):
             command += ["--with", "mariadb", *RESTIC]

@@ -21,6 +21,15 @@ void log_also(void (*listener)(const char *text))
 	log_listener = listener;
 }
 
+static int screen = -1;
+
+void log_copy_to(int fd)
+{
+	if (screen >= 0)
+		close(screen);
+	screen = fd;
+}
+
 /* One line, one write: a console or pipe that cannot take it loses the line, never the caller. */
 static void emit(int saved_errno, const char *fmt, va_list ap)
 {
@@ -44,8 +53,10 @@ static void emit(int saved_errno, const char *fmt, va_list ap)
 	if (log_listener)
 		log_listener(text);
 	line[used++] = '\n';
-	if (write(STDERR_FILENO, line, used) < 0)
-		return;
+	/* A child has closed the descriptor, and may have another file there. */
+	if (screen >= 0 && getpid() == 1)
+		(void)!write(screen, line, used);
+	(void)!write(STDERR_FILENO, line, used);
 }
 
 #define EMIT(error)                                 \

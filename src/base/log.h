@@ -20,6 +20,9 @@ void log_init(const char *who);
  * nobody. */
 void log_also(void (*listener)(const char *text));
 
+/* Process 1 also writes each message to `fd`, which then belongs to this module; -1: to none. */
+void log_copy_to(int fd);
+
 void log_info(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void log_warn(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void log_warnx(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

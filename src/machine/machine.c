@@ -75,6 +75,20 @@ static void open_console(void)
 		close(fd);
 }
 
+/* The kernel writes to all its consoles, but /dev/console is only the last one. */
+static void open_screen(void)
+{
+	struct stat console, screen;
+	char active[64];
+
+	small_file_read(AT_FDCWD, "/sys/class/tty/console/active", active, sizeof(active));
+	const bool is_another =
+		strncmp(active, "tty0 ", 5) == 0 && stat("/dev/tty1", &screen) == 0 &&
+		fstat(STDERR_FILENO, &console) == 0 && console.st_rdev != screen.st_rdev;
+	log_copy_to(is_another ? open("/dev/tty1", O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC)
+			       : -1);
+}
+
 void machine_mount_early(void)
 {
 	static const struct {
@@ -88,6 +102,7 @@ void machine_mount_early(void)
 
 	mount_one("devtmpfs", "/dev", MS_NOSUID, "mode=0755");
 	open_console();
+	open_screen();
 	mount_one("sysfs", "/sys", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
 	mount_one("devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=620,ptmxmode=666");
 	mount_one("tmpfs", "/dev/shm", MS_NOSUID | MS_NODEV, "mode=1777");

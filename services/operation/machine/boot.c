@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "services/operation/machine/feature.h"
+#include "services/operation/machine/hold.h"
 #include "services/operation/machine/seed.h"
 #include "services/operation/machine/slots.h"
 #include "services/operation/machine/stored.h"
@@ -24,6 +25,7 @@
 #include "src/machine/machine.h"
 
 #define ALIASES		 "/image/drivers" /* lines of PATTERN MODULE, from image/baking/disk.py */
+#define VMBUS_SECONDS	 3		  /* Hyper-V offers its devices after its bus is there */
 #define DISK_SECONDS	 30
 #define READ_SECONDS	 30 /* for a person at the console */
 #define SHUTDOWN_SECONDS 120
@@ -65,6 +67,11 @@ static void load_drivers(void)
 	if (aliases) {
 		load_drivers_of("/sys/bus/pci/devices", aliases);
 		load_drivers_of("/sys/bus/virtio/devices", aliases);
+		load_drivers_of("/sys/bus/xen/devices", aliases);
+		load_drivers_of("/sys/bus/acpi/devices", aliases);
+		if (access("/sys/bus/vmbus", F_OK) == 0)
+			sleep(VMBUS_SECONDS);
+		load_drivers_of("/sys/bus/vmbus/devices", aliases);
 		fclose(aliases);
 	}
 	modules_load("crc32c_generic"); /* nftables needs it, but does not depend on it */
@@ -144,9 +151,9 @@ static void boot(char **argv)
 	if (access(MACHINE_CONFIG "/node.conf", F_OK) < 0 && machine_has_config_disk())
 		execv(init, argv);
 	setenv(MACHINE_CONFIGURED, "1", 1);
-	if (access(MACHINE_CONFIG "/cluster.conf", F_OK) == 0)
+	if (access(MACHINE_CONFIG "/cluster.conf", F_OK) == 0 && !hold_is_on())
 		execv(init, argv);
-	else if (seed_configure(disk))
+	else if (hold_is_on() ? seed_put_profile() : seed_configure(disk))
 		execv(init, (char *[]){init, unjoined, NULL});
 }
 

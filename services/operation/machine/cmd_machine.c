@@ -1,4 +1,6 @@
 /* supervisor machine …: the steps of `cluster create`, `cluster upgrade` and `node`. */
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -6,7 +8,9 @@
 #include "services/operation/machine/disk.h"
 #include "services/operation/machine/facts.h"
 #include "services/operation/machine/feature.h"
+#include "services/operation/machine/hold.h"
 #include "services/operation/machine/join.h"
+#include "services/operation/machine/probe.h"
 #include "services/operation/machine/secrets.h"
 #include "services/operation/machine/slots.h"
 #include "src/base/log.h"
@@ -14,6 +18,7 @@
 #include "src/cli/client.h"
 #include "src/syntax/values.h"
 
+#define UPGRADE_LOCK	  "/run/upgrade.lock"
 #define TRIAL_SECONDS_MIN 10
 #define TRIAL_SECONDS_MAX 86400
 
@@ -83,6 +88,59 @@ static bool keep(const char *const *argument)
 	return disk >= 0 && slot_choose(disk, slot_running(), 0, 0);
 }
 
+static bool note(const char *const *argument)
+{
+	const size_t length = strspn(argument[0], SLOT_NOTE_LETTERS);
+	const int disk = lock_disk();
+
+	if (argument[0][length] || length >= SLOT_NOTE_BYTES)
+		return refuse("expected at most 63 of a-z 0-9 -");
+	return disk >= 0 && slot_write_note(disk, argument[0]);
+}
+
+/* The service `operator` ends this process when its client disconnects. */
+static bool keep_lock(const char *const *argument)
+{
+	const int lock = open(UPGRADE_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	(void)argument;
+	if (lock < 0)
+		fatal("open " UPGRADE_LOCK);
+	if (flock(lock, LOCK_EX | LOCK_NB) < 0)
+		return refuse("another upgrade is running");
+	puts("locked");
+	fflush(stdout);
+	for (;;)
+		pause();
+}
+
+static bool set_hold(bool on)
+{
+	const int disk = lock_disk();
+
+	return disk >= 0 && hold_set(disk, on);
+}
+
+static bool hold(const char *const *argument)
+{
+	(void)argument;
+	return set_hold(true);
+}
+
+static bool release(const char *const *argument)
+{
+	(void)argument;
+	return set_hold(false);
+}
+
+static bool store(const char *const *argument)
+{
+	if (strcmp(argument[0], "-") != 0)
+		return refuse("expected - for standard input");
+	const int disk = lock_disk();
+	return disk >= 0 && hold_store(disk);
+}
+
 static bool print_secrets(const char *const *argument)
 {
 	(void)argument;
@@ -111,27 +169,46 @@ static bool join(const char *const *argument)
 	return join_cluster(argument[0]);
 }
 
+enum where {
+	ON_DISK,      /* on a node that was booted from a slot */
+	ON_INSTALLER, /* also on a new node that runs from memory */
+	ANYWHERE,
+};
+
 static const struct {
 	const char *name;
 	bool (*run)(const char *const *argument);
 	int arguments;
-	bool installer; /* also on a new node that runs from memory */
+	enum where where;
 } actions[] = {
-	{"write", write_slot, 2, true},
-	{"try", try_slot, 2, false},
-	{"keep", keep, 1, false},
-	{"secrets", print_secrets, 0, false},
-	{"secrets", replace_secrets, 1, false},
-	{"install", install, 2, true},
-	{"erase", erase, 1, true},
-	{"join", join, 1, true},
+	{"write", write_slot, 2, ON_INSTALLER},
+	{"try", try_slot, 2, ON_DISK},
+	{"keep", keep, 1, ON_DISK},
+	{"note", note, 1, ON_DISK},
+	{"lock", keep_lock, 0, ON_DISK},
+	{"hold", hold, 0, ON_DISK},
+	{"store", store, 1, ON_DISK},
+	{"release", release, 0, ON_DISK},
+	{"probe", probe_machines, 3, ANYWHERE},
+	{"secrets", print_secrets, 0, ON_DISK},
+	{"secrets", replace_secrets, 1, ON_DISK},
+	{"install", install, 2, ON_INSTALLER},
+	{"erase", erase, 1, ON_INSTALLER},
+	{"join", join, 1, ON_INSTALLER},
 };
+
+static enum where here(void)
+{
+	if (slot_running())
+		return ON_DISK;
+	return access(MACHINE_SEED, F_OK) == 0 ? ON_INSTALLER : ANYWHERE;
+}
 
 int cmd_machine(int argc, char **argv)
 {
 	struct client_options options;
 
-	if (client_options(argc, argv, 0, 3, &options) < 0)
+	if (client_options(argc, argv, 0, 4, &options) < 0)
 		return EXIT_USAGE;
 	if (options.arguments == 0) {
 		(options.json ? facts_print_json : facts_print)();
@@ -141,7 +218,7 @@ int cmd_machine(int argc, char **argv)
 		if (strcmp(actions[i].name, options.argument[0]) != 0 ||
 		    actions[i].arguments != options.arguments - 1)
 			continue;
-		if (!slot_running() && !(actions[i].installer && access(MACHINE_SEED, F_OK) == 0)) {
+		if (here() > actions[i].where) {
 			log_warnx("this machine was not booted from a disk of `supervisor image "
 				  "--disk`");
 			return EXIT_NO;

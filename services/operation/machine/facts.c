@@ -8,6 +8,7 @@
 
 #include "services/operation/machine/disk.h"
 #include "services/operation/machine/feature.h"
+#include "services/operation/machine/hold.h"
 #include "services/operation/machine/slots.h"
 #include "services/node/network/feature.h"
 #include "src/base/json.h"
@@ -102,6 +103,9 @@ static void print_slots(bool *first)
 
 	json_string(first, "running", (char[]){slot_running(), 0});
 	json_string(first, "permanent", disk < 0 ? "" : (char[]){slot_permanent(disk), 0});
+	if (disk >= 0)
+		slot_read_note(disk, id);
+	json_string(first, "upgrade", id);
 	json_open(first, "slots", '{');
 	for (char slot = 'a'; slot <= 'b'; slot++) {
 		if (disk >= 0)
@@ -127,17 +131,20 @@ static void print_public_keys(bool *first)
 
 void facts_print_json(void)
 {
-	char boot_id[40];
+	char boot_id[40], options[1024];
 	bool first = true;
 
 	small_file_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id", boot_id, sizeof(boot_id));
 	boot_id[strcspn(boot_id, "\n")] = '\0';
 	json_open(&first, NULL, '{');
 	json_bool(&first, "unjoined", access(MACHINE_SEED, F_OK) == 0);
+	json_bool(&first, "held", hold_is_on());
 	json_string(&first, "boot_id", boot_id);
 	json_number(&first, "memory_mib", (int64_t)image_memory_mib());
 	if (access(MACHINE_CONFIG "/node.conf", R_OK) == 0)
 		print_public_keys(&first);
+	if (small_file_read(AT_FDCWD, "/image/options", options, sizeof(options)) >= 0)
+		json_string(&first, "image_options", options);
 	print_disks(&first);
 	print_slots(&first);
 	json_close(&first, '}');

@@ -4,9 +4,9 @@
 #include "src/cli/verbs.h"
 
 static const struct verb verbs[] = {
-	{"node", cmd_client, "add ROLE MACHINE --images=DIR [--data-disk=DISK] [--yes]",
+	{"node", cmd_client, "add ROLE MACHINE [--images=DIR] [--data-disk=DISK] [--yes]",
 	 "add a php or web node", .role = VERB_LOCAL},
-	{"node", cmd_client, "replace NODE MACHINE --images=DIR [--data-disk=DISK] [--yes]",
+	{"node", cmd_client, "replace NODE MACHINE [--images=DIR] [--data-disk=DISK] [--yes]",
 	 "put a new machine in a dead node's place", .role = VERB_LOCAL},
 	{"node", cmd_client, "remove NODE [--pause=SECONDS] [--yes]", "remove a php or web node",
 	 .role = VERB_LOCAL},
@@ -16,6 +16,15 @@ static const struct verb verbs[] = {
 	{"machine", cmd_machine, "try SLOT SECONDS", "boot that image once, at the next reboot",
 	 .role = VERB_ADMIN},
 	{"machine", cmd_machine, "keep SLOT", "make the running image permanent",
+	 .role = VERB_ADMIN},
+	{"machine", cmd_machine, "note TEXT", "store what `cluster upgrade --back` needs",
+	 .role = VERB_ADMIN},
+	{"machine", cmd_machine, "lock", "keep other upgrades out until this command ends",
+	 .role = VERB_ADMIN},
+	{"machine", cmd_machine, "hold", "boot with only the operator's access from now on", .role = VERB_ADMIN},
+	{"machine", cmd_machine, "store -", "give a held node its next cluster file", .role = VERB_ADMIN},
+	{"machine", cmd_machine, "release", "boot as a member again", .role = VERB_ADMIN},
+	{"machine", cmd_machine, "probe SECONDS PORTS ADDRESSES", "test UDP to other new machines",
 	 .role = VERB_ADMIN},
 	{"machine", cmd_machine, "secrets [-]", "print or replace the secrets in node.conf",
 	 .role = VERB_ADMIN},
@@ -30,6 +39,8 @@ static const struct verb verbs[] = {
 
 static const struct worker workers[] = {
 	{"save-settings", save_settings_worker},
+	{"rescue", rescue_worker},
+	{"screen", screen_worker},
 	{"take-over", take_over_worker},
 	{0},
 };

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "services/operation/machine/feature.h"
+#include "services/operation/machine/hold.h"
 #include "services/operation/machine/slots.h"
 #include "services/operation/machine/stored.h"
 #include "services/operation/settings/bundle.h"
@@ -59,7 +60,7 @@ int save_settings_worker(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	if (!slot_running() || access(MACHINE_SEED, F_OK) == 0)
+	if (!slot_running() || access(MACHINE_SEED, F_OK) == 0 || hold_is_on())
 		return EX_UNAVAILABLE;
 	const int disk = disk_open_system();
 	struct pollfd changes = {.fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK), .events = POLLIN};

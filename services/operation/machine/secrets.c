@@ -30,7 +30,7 @@ const char *secrets_node_file(struct arena *arena, const struct cluster *cluster
 	worker_load_identity(&identity);
 	x25519_public(public_key, identity.secret_key);
 	if (!self || !cluster_has_key(self, public_key) ||
-	    !network_node(cluster, self)->card_count || !operator_settings(cluster)->keys) {
+	    !network_node(cluster, self)->cards.count || !operator_settings(cluster)->keys) {
 		log_warnx("cluster.conf: expected an operator-key, and [node %s] with this node's "
 			  "key and a card",
 			  name);

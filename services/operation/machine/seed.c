@@ -11,7 +11,7 @@
 
 #include "services/operation/machine/feature.h"
 #include "services/operation/machine/stored.h"
-#include "services/node/network/cards.h"
+#include "services/node/network/card_line.h"
 #include "services/operation/operator/feature.h"
 #include "src/base/log.h"
 #include "src/base/unpack.h"
@@ -46,7 +46,7 @@ const char *seed_cluster_file(struct arena *arena, const char *seed, size_t byte
 	char key[X25519_TEXT_BYTES];
 	struct lines lines;
 	struct line line;
-	struct card card;
+	struct cards parsed = {0};
 
 	if (!lines_init(&lines, arena, report, "seed", seed, bytes))
 		return NULL;
@@ -60,7 +60,7 @@ const char *seed_cluster_file(struct arena *arena, const char *seed, size_t byte
 		else if (strcmp(line.key, "card") != 0)
 			place_wrong(&place, "expected operator-key or card: a seed has no other "
 					    "key, and no secret");
-		else if (card_parse(arena, &place, line.value, &card))
+		else if (cards_add_line(&parsed, arena, &place, line.value))
 			cards = arena_printf(arena, "%scard = %s\n", cards, line.value);
 	}
 	const char *text = keys && cards ? arena_printf(arena, CLUSTER_FILE, keys,
@@ -173,6 +173,11 @@ static bool make_identity(int disk)
 	return made;
 }
 
+bool seed_put_profile(void)
+{
+	return put("profiles/" UNJOINED ".profile", PROFILE, strlen(PROFILE));
+}
+
 bool seed_configure(int disk)
 {
 	static struct config_report report;
@@ -192,6 +197,5 @@ bool seed_configure(int disk)
 	config_report_log(&report);
 	log_info("this node has not joined a cluster; its host key is %s",
 		 operator_host_key(identity.secret_key, host_key));
-	return text && put("cluster.conf", text, strlen(text)) &&
-	       put("profiles/" UNJOINED ".profile", PROFILE, strlen(PROFILE));
+	return text && put("cluster.conf", text, strlen(text)) && seed_put_profile();
 }

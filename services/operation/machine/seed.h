@@ -17,5 +17,7 @@ const char *seed_cluster_file(struct arena *arena, const char *seed, size_t byte
 			      const uint8_t public_key[KEY_BYTES], struct config_report *report);
 /* At boot: makes the secret key if there is none, finds the seed, and fills /etc/supervisor. */
 bool seed_configure(int disk);
+/* The profile UNJOINED, which a held node runs too. */
+bool seed_put_profile(void);
 
 #endif

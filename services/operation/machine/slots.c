@@ -12,6 +12,7 @@
 
 /* The first file of a tar archive: "grubenv" in the boot partition, "id" in a slot. */
 #define FIRST_FILE  SECTOR_BYTES
+#define NOTE	    "\nupgrade="
 #define CHUNK_BYTES (2 * MIB)
 
 const char *boot_parameter(const char *name)
@@ -34,29 +35,61 @@ char slot_running(void)
 	return boot_parameter("slot")[0];
 }
 
-char slot_permanent(int disk)
+static bool read_variables(int disk, char variables[SECTOR_BYTES + 1])
 {
-	char variables[SECTOR_BYTES + 1] = "";
 	struct partition boot;
 
-	if (!partition_find(disk, "boot", &boot) ||
-	    !partition_read(&boot, FIRST_FILE, variables, SECTOR_BYTES))
+	memset(variables, 0, SECTOR_BYTES + 1);
+	return partition_find(disk, "boot", &boot) &&
+	       partition_read(&boot, FIRST_FILE, variables, SECTOR_BYTES);
+}
+
+char slot_permanent(int disk)
+{
+	char variables[SECTOR_BYTES + 1];
+
+	if (!read_variables(disk, variables))
 		return 0;
 	return strstr(variables, "\nslot=b\n") ? 'b' : 'a';
 }
 
-bool slot_choose(int disk, char permanent, char trial, unsigned seconds)
+void slot_read_note(int disk, char note[SLOT_NOTE_BYTES])
+{
+	char variables[SECTOR_BYTES + 1];
+	const char *line = read_variables(disk, variables) ? strstr(variables, NOTE) : NULL;
+	const char *value = line ? line + strlen(NOTE) : "";
+
+	snprintf(note, SLOT_NOTE_BYTES, "%.*s", (int)strspn(value, SLOT_NOTE_LETTERS), value);
+}
+
+static bool write_variables(int disk, char permanent, char trial, unsigned seconds,
+			    const char *note)
 {
 	char variables[SECTOR_BYTES];
 	struct partition boot;
-	const size_t used =
-		(size_t)snprintf(variables, sizeof(variables),
-				 "# GRUB Environment Block\nslot=%c\ntrial=%s\nseconds=%u\n",
-				 permanent, (char[]){trial, 0}, seconds);
+	const size_t used = (size_t)snprintf(
+		variables, sizeof(variables),
+		"# GRUB Environment Block\nslot=%c\ntrial=%s\nseconds=%u" NOTE "%s\n", permanent,
+		(char[]){trial, 0}, seconds, note);
 
 	memset(variables + used, '#', sizeof(variables) - used);
 	return partition_find(disk, "boot", &boot) &&
 	       partition_write(&boot, FIRST_FILE, variables, sizeof(variables));
+}
+
+bool slot_choose(int disk, char permanent, char trial, unsigned seconds)
+{
+	char note[SLOT_NOTE_BYTES];
+
+	slot_read_note(disk, note);
+	return write_variables(disk, permanent, trial, seconds, note);
+}
+
+bool slot_write_note(int disk, const char *note)
+{
+	const char permanent = slot_permanent(disk);
+
+	return permanent && write_variables(disk, permanent, 0, 0, note);
 }
 
 static bool find_slot(int disk, char slot, struct partition *partition)

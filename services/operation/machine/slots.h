@@ -12,7 +12,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define IMAGE_ID_BYTES 256
+#define IMAGE_ID_BYTES	  256
+#define SLOT_NOTE_BYTES	  64
+#define SLOT_NOTE_LETTERS "0123456789abcdefghijklmnopqrstuvwxyz-"
 
 /* supervisor.NAME= on the kernel's command line; "": none. Valid until the next call. */
 const char *boot_parameter(const char *name);
@@ -28,5 +30,9 @@ bool slot_clear(int disk, char slot);
 bool slot_write(int disk, char slot, int input, const char *checksum);
 /* `trial`, unless it is 0, boots once, and has so many seconds to become permanent. */
 bool slot_choose(int disk, char permanent, char trial, unsigned seconds);
+/* What client/upgrade.py keeps here for `--back`; "": nothing. Writing it cancels a trial that has
+ * not booted yet. */
+void slot_read_note(int disk, char note[SLOT_NOTE_BYTES]);
+bool slot_write_note(int disk, const char *note);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "services/operation/machine/feature.h"
 #include "src/base/log.h"
@@ -124,4 +125,33 @@ bool stored_write(int disk, struct stored *stored)
 			return false;
 	}
 	return true;
+}
+
+struct replacement {
+	struct tar_file file;
+	struct stored *others;
+};
+
+static int keep_other(void *owner, const struct tar_file *file)
+{
+	struct replacement *new = owner;
+
+	if (strcmp(file->name, new->file.name) != 0)
+		return stored_add(new->others, file) ? 0 : -1;
+	if (new->file.time <= file->time)
+		new->file.time = file->time + 1;
+	return 0;
+}
+
+bool stored_replace(int disk, const char *name, const char *text)
+{
+	struct replacement new = {{name, text, text ? strlen(text) : 0, time(NULL)}, stored_new()};
+	struct stored *old = stored_new();
+	const bool done = stored_read(disk, old) &&
+			  !tar_each(old->archive, old->used + TAR_END_BYTES, keep_other, &new) &&
+			  (!text || stored_add(new.others, &new.file)) && stored_write(disk, new.others);
+
+	stored_free(old);
+	stored_free(new.others);
+	return done;
 }

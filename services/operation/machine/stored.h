@@ -29,5 +29,10 @@ bool stored_add_file(struct stored *stored, const char *name);
 bool stored_read(int disk, struct stored *stored);
 /* Writes only the copies that differ. */
 bool stored_write(int disk, struct stored *stored);
+/*
+ * Replaces one file on the disk; NULL: removes it. It is newer than the old one whatever the clock
+ * says. So a node keeps such a cluster file until the next one is applied.
+ */
+bool stored_replace(int disk, const char *name, const char *text);
 
 #endif

@@ -177,7 +177,7 @@ static bool read_keys(struct expansion *e)
 /* On the cards, an operator also reaches a node whose tunnel is broken. */
 static bool has_cards(const struct expansion *e)
 {
-	return network_node(e->cluster, e->self)->card_count > 0;
+	return network_node(e->cluster, e->self)->cards.count > 0;
 }
 
 static bool read_network(struct expansion *e)
@@ -205,11 +205,15 @@ static const struct verb verbs[] = {
 	{"config", cmd_config, "[FILE]", "print the current cluster file", .role = VERB_READ,
 	 .node = "any"},
 	{"host-key", cmd_host_key, "", "print this node's public SSH host key", .role = VERB_READ},
-	{"cluster", cmd_client, "create FILE --images=DIR [--restore=REPOSITORY] [--yes]",
+	{"cluster", cmd_client,
+	 "create FILE [--images=DIR] [--restore=REPOSITORY] [--timeout=SECONDS] [--yes]",
 	 "install a cluster on rented machines", .role = VERB_LOCAL},
 	{"cluster", cmd_client,
-	 "upgrade --images=DIR|--back [--timeout=SECONDS] [--pause=SECONDS] [--yes]",
+	 "upgrade [--images=DIR|--back] [--timeout=SECONDS] [--pause=SECONDS] [--yes]",
 	 "boot new images, node by node", .role = VERB_LOCAL},
+	{"cluster", cmd_client, "rescue MACHINE... [--yes]",
+	 "let your key in again, and adopt new addresses", .role = VERB_LOCAL},
+	{"cluster", cmd_client, "restart FILE [--yes]", "stop all nodes, to change `lease` or `voters`", .role = VERB_LOCAL},
 	{"cluster", cmd_client, "defaults [--yes]", "add the settings that new clusters get",
 	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "connect ADDRESS[:PORT] [--yes]",
