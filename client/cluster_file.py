@@ -47,10 +47,12 @@ def is_section(text: str, kind: str, name: str) -> bool:
     return re.match(rf"\s*\[\s*{kind}\s+{re.escape(name)}\s*\]", text, re.IGNORECASE) is not None
 
 
+def address_lines(machine: Machine) -> str:
+    return f"endpoint = {machine.endpoint}\n" + "".join(f"card = {card}\n" for card in machine.cards)
+
+
 def machine_lines(machine: Machine) -> str:
-    lines = [f"endpoint = {machine.endpoint}", *(f"card = {card}" for card in machine.cards), f"key = {machine.key}",
-             f"tunnel-key = {machine.tunnel_key}", *[f"host = {machine.host}"] * machine.virtual]
-    return "".join(line + "\n" for line in lines)
+    return f"{address_lines(machine)}key = {machine.key}\ntunnel-key = {machine.tunnel_key}\n" + f"host = {machine.host}\n" * machine.virtual
 
 
 def add_node(text: str, machine: Machine, network: ipaddress.IPv4Network) -> str:

@@ -2,6 +2,8 @@
 
 import contextlib
 import dataclasses
+import functools
+import http.client
 import itertools
 import pathlib
 import re
@@ -11,6 +13,7 @@ import cluster_file
 import clusters
 import images
 import machines_file
+import probes
 import rebuild
 import tables
 import waiting
@@ -20,6 +23,8 @@ from dialog import confirm, say, warn_of_hosts
 from hosts import Hosts
 from install import JOURNAL, Installation, with_trial_keys
 from transport import Transport
+
+FETCH_S = 20
 
 
 def own_key() -> str:
@@ -71,10 +76,33 @@ def check(path: str, order: machines_file.Order, database: bool) -> str:
     return render(path, dataclasses.replace(order, machines=machines), database)
 
 
-def next_steps(order: machines_file.Order) -> str:
-    addresses = [order.web_address] if order.web_address else [one.endpoint for one in order.machines if one.role == "web"]
-    return (f"{order.name} is running at {' and '.join(f'http://{address}/' for address in addresses)}\n"
-            f"next: point the DNS records of {'the sites' if order.sites else order.site} there"
+def web_addresses(order: machines_file.Order) -> list[str]:
+    return [order.web_address] if order.web_address else [one.endpoint for one in order.machines if one.role == "web"]
+
+
+def fetch_page(address: str, site: str) -> str:
+    """Why no connection came about; "": a page did. A site without files has no front page, so only a server's error raises."""
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=FETCH_S)) as connection:
+        try:
+            connection.connect()
+        except OSError as error:
+            return f"{address}: {error.strerror or error}"
+        try:
+            connection.request("GET", "/", headers={"Host": site})
+            status = connection.getresponse().status
+        except (OSError, http.client.HTTPException) as error:
+            raise ClientError(f"http://{address}/: {error}") from None
+    if status in (502, 503, 504):
+        raise ClientError(f"http://{address}/: found the status {status}, expected a page of {site}")
+    return ""
+
+
+def next_steps(order: machines_file.Order, unreachable: list[str]) -> str:
+    ipv6 = [f"[{card.split()[1].partition('/')[0]}]" for one in order.machines for card in one.cards if re.match(r"\S+ [23]\w{3}:", card)]
+    urls = " and ".join(f"http://{address}/" for address in web_addresses(order) + ipv6 * (not order.web_address))
+    return ((f"{order.name} is installed, but no page could be fetched from here ({'; '.join(unreachable)})\n"
+             f"next: let the provider's firewall pass TCP ports 80 and 443 to {urls}\n" if unreachable else f"{order.name} is running at {urls}\n")
+            + f"next: point the DNS records of {'the sites' if order.sites else order.site} there"
             + f"\nnext: supervisor -H {order.name} fill {order.site} DIRECTORY" * (not order.sites))
 
 
@@ -84,7 +112,13 @@ def run(command: Command, path: str) -> str:
     folder = clusters.home() / order.name
     if (folder / "cluster.json").exists() and not (folder / JOURNAL).exists():
         raise ClientError(f"the cluster {order.name} exists already; to forget it, remove {folder}")
-    loaded = images.load(command.value("--images"), {machine.role for machine in order.machines})
+    boot_s, roles = command.seconds("--timeout", waiting.BOOT_S, least=10), {machine.role for machine in order.machines}
+    if ready := command.value("--images"):
+        loaded = images.load(ready, roles)
+    else:
+        if not repository:  # before the minutes of building
+            check(path, order, True)
+        loaded = images.build(order.name, {role: images.OF_NEW_CLUSTER.get(role, []) for role in roles}, (folder / JOURNAL).exists())
     database = "mariadb" in loaded["data"].parts
     if repository and "restic" not in loaded["data"].parts:
         raise ClientError("--restore needs a data image that was built `--with restic`")
@@ -97,6 +131,7 @@ def run(command: Command, path: str) -> str:
     order.machines = installation.machines
     installation.examine()
     planned = check(path, order, database)
+    installation.measure(probes.ports_of(planned))
     question = installation.show_plan()
     warn_of_hosts(clusters.summarize(planned, path))
     operator_keys = cluster_file.values(planned, "operator-key")
@@ -106,7 +141,7 @@ def run(command: Command, path: str) -> str:
             say(f"{path} has no {key}: {effect} until you set one")
     confirm(command, question)
 
-    installation.write_disks(operator_keys)
+    installation.write_disks(operator_keys, probes.ports_of(planned), boot_s)
     text = re.sub(r"\n{3,}", "\n\n", render(path, order, database))
     if backup:
         installation.join(rebuild.first_settings(text), backup.secrets(installation.database_key))
@@ -119,5 +154,7 @@ def run(command: Command, path: str) -> str:
             raise ClientError(f"{error}\nsee `supervisor -H {order.name} why`; any firewall must pass UDP between the nodes") from None
         if backup:
             backup.restore(transport, text)
+        site = "alive.invalid" if backup else order.site  # a restored site may be suspended
+        unreachable = [waiting.retry(transport, functools.partial(fetch_page, address, site)) for address in web_addresses(order)]
     installation.finish()
-    return next_steps(order)
+    return next_steps(order, [why for why in unreachable if why])

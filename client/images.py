@@ -4,13 +4,20 @@ import dataclasses
 import hashlib
 import io
 import json
+import os
 import pathlib
+import re
 import struct
+import subprocess
+import sys
 import tarfile
 from typing import IO
 
 import ustar
-from clusters import ClientError, UsageError
+from clusters import ClientError
+from dialog import say
+
+OF_NEW_CLUSTER = {"data": ["--with=mariadb", "--with=restic"]}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -22,14 +29,20 @@ class Image:
     disk_mib: int
     command_line: str
     blake2b: dict[str, str]
+    drivers: list[str] = dataclasses.field(default_factory=list)  # patterns of the devices that it can drive; older images name none
+
+    @property
+    def program(self) -> pathlib.Path:
+        """For x86_64. Older images have none."""
+        return self.folder / "supervisor" if "supervisor" in self.blake2b else pathlib.Path(os.environ["SUPERVISOR"])
 
 
 def load_one(folder: pathlib.Path, role: str) -> Image:
     remedy = f"run `supervisor image --disk --profile={role}{' --with mariadb' * (role == 'data')} --out {folder}`"
     try:
         facts = json.loads((folder / "image.json").read_bytes())
-        image = Image(folder, *(facts[field.name] for field in dataclasses.fields(Image)[1:]))
-    except (FileNotFoundError, ValueError, KeyError, TypeError):
+        image = Image(folder, **{field.name: facts[field.name] for field in dataclasses.fields(Image) if field.name in facts})
+    except (FileNotFoundError, ValueError, TypeError):
         raise ClientError(f"{folder}: found no disk image: {remedy}") from None
     if image.id.split()[0] != role:
         raise ClientError(f"{folder}: found an image of the profile {image.id.split()[0]}: {remedy}")
@@ -40,11 +53,33 @@ def load_one(folder: pathlib.Path, role: str) -> Image:
     return image
 
 
-def load(folder: str | None, roles: set[str]) -> dict[str, Image]:
+def load(folder: str, roles: set[str]) -> dict[str, Image]:
     """Verifies every file."""
-    if not folder:
-        raise UsageError("expected --images=DIR, with a folder of `supervisor image --disk` for each role")
     return {role: load_one(pathlib.Path(folder, role), role) for role in sorted(roles)}
+
+
+def build(cluster: str, options: dict[str, list[str]], keep: bool = False) -> dict[str, Image]:
+    """For the roles of `options`, from Debian's current packages. `keep`: an interrupted installation goes on with its images."""
+    folder = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "supervisor-images", cluster)
+    for number, role in enumerate(role for role in sorted(options) if not (keep and (folder / role / "image.json").exists())):
+        say(f"building the image for {role} nodes")
+        words = ["image", "--disk", f"--profile={role}", "--out", str(folder / role), *options[role], *["--update"] * (number == 0)]
+        if subprocess.run([os.environ["SUPERVISOR"], *words], stdout=sys.stderr, check=False).returncode != 0:
+            raise ClientError(f"cannot build the image for {role} nodes. Build the images on a Debian machine, and name them with --images=DIR")
+    return load(str(folder), set(options))
+
+
+def options_of(facts: dict[str, list[dict[str, object]]]) -> dict[str, list[str]]:
+    """By role: how the running images were built. A node may be compromised, so those of a role must agree."""
+    options = {}
+    for role, reports in facts.items():
+        found = {report.get("image_options") if isinstance(report.get("image_options"), str) else None for report in reports}
+        text = found.pop() if len(found) == 1 else None
+        if not isinstance(text, str) or not all(re.fullmatch(r"--(with|php)=[\w.+-]+|--append=[\w.,=:/ -]+", line) for line in text.splitlines()):
+            raise ClientError(f"the {role} nodes do not all tell how their image was built: build the images with `supervisor image --disk`, "
+                              "and name them with --images=DIR")
+        options[role] = text.splitlines()
+    return options
 
 
 def write_seeded(image: Image, seed: str, out: IO[bytes]) -> str:

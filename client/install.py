@@ -15,6 +15,8 @@ from collections.abc import Callable
 
 import cluster_file
 import clusters
+import health
+import probes
 import root_ssh
 import stock
 import ustar
@@ -25,10 +27,11 @@ from hosts import RECORD, Hosts
 from images import Image
 from machine import DATA_MIB, MIB, Machine, choose_disks, is_ephemeral, model, recognise
 from status import size, table
-from transport import OPERATOR_PORT, Denied, Rejected, Transport, Unreachable, for_each
+from transport import OPERATOR_PORT, RESPONSE_S, Denied, Rejected, Transport, Unreachable, for_each
 
 INSTALLER_ROLE = "web"  # its image is the smallest
 JOURNAL, PINNED = "installing.json", "installing_hosts"
+PROBE_S = 30
 
 
 def random_key() -> str:
@@ -43,6 +46,13 @@ def with_trial_keys(machine: Machine) -> Machine:
 def invitation(text: str, secrets: str) -> bytes:
     """With the earliest time, so that any applied settings are newer."""
     return ustar.pack({"cluster.conf": text.encode(), "secrets": secrets.encode()}, mtime=1)
+
+
+def scan_host_key(machine: Machine) -> str:
+    scan = subprocess.run(["ssh-keyscan", "-T", "15", "-t", "ed25519", "-p", str(OPERATOR_PORT), machine.endpoint],
+                          capture_output=True, text=True, errors="replace", check=False)
+    found = re.search(r"(?m)^[^#\s]+ (ssh-ed25519 \S+)$", scan.stdout)
+    return found[1] if found else ""
 
 
 def disk_rows(machine: Machine) -> list[dict[str, str]]:
@@ -94,23 +104,21 @@ class Installation:
     def _transport(self, machines: list[Machine]) -> "contextlib.closing[Transport]":
         return contextlib.closing(Transport(Cluster(self.name, OPERATOR_PORT, [machine.node for machine in machines], self.folder, PINNED)))
 
-    def _on_all(self, step: Callable[[Transport, Machine], None]) -> None:
-        machines = {machine.node: machine for machine in self.machines}
+    def _on_all(self, step: Callable[[Transport, Machine], None], only: list[Machine] | None = None, outcome: str = "") -> None:
+        machines = {machine.node: machine for machine in only or self.machines}
         with self._transport(self.machines) as transport:
             futures = for_each(list(machines), lambda node: step(transport, machines[node]))
             concurrent.futures.wait(futures)
         if errors := [str(error) for future in futures if (error := future.exception())]:
-            raise ClientError("\n".join([*errors, "the same command continues from here"]))
+            raise ClientError("\n".join([*errors, f"{outcome}the same command continues from here"]))
 
     # --- nothing is changed
 
     def _examine_unjoined(self, machine: Machine, data_mib: int) -> bool:
         """Whether the machine has booted our disk image. The plan shows its host key, for a comparison with the console."""
-        scan = subprocess.run(["ssh-keyscan", "-T", "15", "-t", "ed25519", "-p", str(OPERATOR_PORT), machine.endpoint],
-                              capture_output=True, text=True, errors="replace", check=False)
-        if not (found := re.search(r"(?m)^[^#\s]+ (ssh-ed25519 \S+)$", scan.stdout)):
+        if not (host_key := scan_host_key(machine)):
             return False
-        self._pin(machine, found[1])
+        self._pin(machine, host_key)
         with self._transport([machine]) as transport:
             facts = waiting.ask(transport, machine.node, "machine")
             machine.cards = cluster_file.values(transport.call(machine.node, ["config"]), "card")
@@ -131,6 +139,20 @@ class Installation:
             if not self.resumed and not self._examine_unjoined(machine, data_mib):
                 raise
 
+    def _notice_new_system(self, machine: Machine) -> None:
+        """A written machine that takes the old login has been reinstalled."""
+        if scan_host_key(machine) == machine.host_key:
+            return
+        try:
+            root_ssh.run(self.folder, machine, ":")
+        except ClientError as error:
+            if root_ssh.HOST_KEY_CHANGED in str(error):
+                raise
+            return
+        say(f"{machine.name}: it has a new system, so its installation starts again")
+        machine.written = machine.joined = False
+        machine.host_key = ""
+
     def _plan_disk(self, hosts: Hosts, machine: Machine, data_mib: int) -> None:
         image, memory_mib = self.images[machine.role], hosts.plan.memory_mib(machine.role)
         disk = {"name": "vda", "bytes": (image.disk_mib + max(data_mib, hosts.plan.data_mib(machine.role))) * MIB, "sector_bytes": 512,
@@ -144,14 +166,23 @@ class Installation:
                 self._plan_disk(self.hosts, machine, data_mib)
             self.hosts.examine(self.machines)
         errors = []
-        for machine in (machine for machine in self.machines if machine.stock and not machine.written):
+        for machine in (machine for machine in self.machines if machine.stock):
             say(f"{machine.name}: checking {machine.host}")
             try:
-                self._examine(machine, data_mib)
+                if machine.written:
+                    self._notice_new_system(machine)
+                if not machine.written:
+                    self._examine(machine, data_mib)
             except ClientError as error:
                 errors.append(str(error))
+        if (joined := [one.name for one in self.machines if one.joined]) and not all(one.written for one in self.machines):
+            errors.append(f"{' '.join(joined)} have joined a cluster with the old keys of the others: reinstall them too")
         if errors:
             raise ClientError("\n".join([*errors, "nothing was changed"]))
+
+    def measure(self, ports: list[int]) -> None:
+        if not self.resumed and (machines := [machine for machine in self.machines if machine.stock]):
+            self._on_all(lambda _, machine: stock.measure(self.folder, machine, self.images[machine.role], machines, ports), machines)
 
     def show_plan(self) -> str:
         """Returns what the operator has to confirm."""
@@ -160,14 +191,19 @@ class Installation:
                      "disk": size(one.system_disk["bytes"])} for one in self.machines]
             say("\n".join(table(rows, name="NODE", host="HOST", endpoint="ADDRESS", memory="MEMORY", disk="DISK")) + "\n")
             return "These VMs will be created."
-        rows = [{"name": one.name, "endpoint": one.endpoint, "card": "; ".join(one.cards),
-                 "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
-                 "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else ""} for one in self.machines]
-        say("\n".join(table(rows, name="NODE", endpoint="ADDRESS", erased="ERASES", data="DATA", card="CARD")) + "\n")
+        rows = [{"name": one.name, "endpoint": one.endpoint, "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
+                 "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else "",
+                 "trip": f"{one.round_trip_ms:.1f} ms" * bool(one.round_trip_ms), "flush": f"{one.flush_ms:.1f} ms" * bool(one.flush_ms)}
+                for one in self.machines]
+        say("\n".join(table(rows, name="NODE", endpoint="ADDRESS", erased="ERASES", data="DATA", trip="ROUND TRIP", flush="FLUSH")) + "\n")
+        rows = [{"node": one.name, "card": card} for one in self.machines for card in [*one.cards, *(f"dropped: {what}" for what in one.dropped)]]
+        say("\n".join(table(rows, node="NODE", card="CARD")).lstrip() + "\n")
         rows = [row for machine in self.machines for row in disk_rows(machine)]
         say("\n".join(table(rows, node="NODE", name="DISK", size="SIZE", model="MODEL", use="USE")).lstrip() + "\n")
         for machine in (machine for machine in self.machines if is_ephemeral(machine.data_disk or machine.system_disk)):
             say(f"warning: {machine.name}: the provider wipes {(machine.data_disk or machine.system_disk)['name']} when the machine stops")
+        for machine, warning in ((machine, warning) for machine in self.machines for warning in probes.warnings(machine)):
+            say(f"warning: {machine.name}: {warning}")
         for machine in (machine for machine in self.machines if not machine.stock):
             say(f"{machine.name}: its console must show the host key {machine.host_key}")
         return "Everything on these disks will be lost."
@@ -186,7 +222,7 @@ class Installation:
                 say(f"{machine.name}: starting the installer")
                 self._pin(machine, stock.load(self.folder, machine, self.images[INSTALLER_ROLE], operator_keys))
                 self._record()
-                stock.boot(self.folder, machine)
+                stock.boot(self.folder, machine, self.images[INSTALLER_ROLE])
             except Unreachable:
                 if not machine.host_key:  # otherwise the installer may be running already
                     raise
@@ -204,6 +240,18 @@ class Installation:
         machine.key, machine.tunnel_key = str(facts.get("key")), str(facts.get("tunnel_key"))
         if not all(re.fullmatch("[A-Za-z0-9+/]{43}=", key) for key in (machine.key, machine.tunnel_key)):
             raise machine.error("it has sent no public keys")
+
+    def _probe(self, transport: Transport, machine: Machine, ports: list[int]) -> None:
+        done = transport.capture(machine.node, probes.words(machine, self.machines, ports, PROBE_S), RESPONSE_S + PROBE_S)
+        if done.returncode == clusters.UsageError.code:  # an image of 1.10.2
+            return
+        results = None
+        with contextlib.suppress(ValueError):
+            results = json.loads(done.stdout)
+        if not results or not health.fits(results, probes.SHAPE):
+            raise machine.error(f"cannot test its network: {done.stderr.strip()}")
+        if found := probes.problems(results, self.machines, ports):
+            raise ClientError("\n".join(str(machine.error(problem)) for problem in found))
 
     # --- the old system is gone
 
@@ -224,15 +272,41 @@ class Installation:
         machine.written = True
         self._record()
 
-    def write_disks(self, operator_keys: list[str]) -> None:
-        """No disk is written before every machine has shown that it runs our kernel, sees its disk and can be reached."""
+    def _write_and_boot(self, transport: Transport, machine: Machine, seconds: int) -> None:
+        def require_booted() -> None:
+            facts = waiting.ask(transport, machine.node, "machine")
+            if not facts["running"] and not rebooted:
+                say(f"{machine.name}: booting from its disk")
+                transport.shut_down(machine.node, "reboot")
+                rebooted.append(machine)
+            if not facts["running"]:
+                raise ClientError(f"{machine.name} is still shutting down")
+
+        rebooted: list[Machine] = []
+        self._write(transport, machine)
+        try:
+            if not machine.joined:
+                waiting.retry(transport, require_booted, seconds)
+        except ClientError as error:
+            raise machine.error(f"it has not booted from its disk in {seconds} s ({error}). Read its console. The provider must boot the "
+                                "disk's own boot loader, and no kernel of its own: at Linode, choose Direct Disk") from None
+
+    def write_disks(self, operator_keys: list[str], ports: list[int], boot_s: int = waiting.BOOT_S) -> None:
+        """No disk is written before every machine has shown that it runs our kernel, sees its disk and reaches the others. Only one is
+        written before it has shown that such a disk boots."""
         if self.hosts:
             self.hosts.save()
         else:
             (self.folder / RECORD).unlink(missing_ok=True)  # of an installation that was given up
         self._record()
         self._on_all(lambda transport, machine: self._start_installer(transport, machine, operator_keys))
-        self._on_all(self._write)
+        if len(self.machines) > 1 and not any(machine.joined for machine in self.machines):
+            erased = any(machine.written for machine in self.machines)
+            self._on_all(lambda transport, machine: self._probe(transport, machine, ports), outcome="no disk was erased; " * (not erased))
+        write = functools.partial(self._write_and_boot, seconds=boot_s)
+        first = max(self.machines, key=lambda machine: (machine.written, machine.stock, machine.role == INSTALLER_ROLE))
+        self._on_all(write, [first], "no other disk was erased; " * (sum(machine.written for machine in self.machines) < 2))
+        self._on_all(write)
 
     def join(self, text: str, secrets: dict[str, str]) -> None:
         """`secrets`: lines of node.conf, by role."""

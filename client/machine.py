@@ -1,9 +1,11 @@
 """A machine on its way to becoming a node, and whether it is fit for that. Pure."""
 
 import dataclasses
+import fnmatch
 import re
 from typing import Any
 
+from cards import is_ipv6
 from clusters import ClientError, Node
 from images import Image
 
@@ -36,6 +38,9 @@ class Machine:
     user: str = "root"  # on `host`; any other uses sudo
     wanted_disk: str = ""  # the operator's choice of `data_disk`
     disks: list[Disk] = dataclasses.field(default_factory=list)  # all that it has
+    dropped: list[str] = dataclasses.field(default_factory=list)  # of its network
+    round_trip_ms: float = 0  # to the farthest other machine; 0: not measured
+    flush_ms: float = 0
     # What has happened so far.
     host_key: str = ""
     key: str = ""
@@ -51,7 +56,8 @@ class Machine:
         return ClientError(f"{self.name} ({self.host}): {text}")
 
     def seed(self, operator_keys: list[str]) -> str:
-        return "".join([*(f"operator-key = {key}\n" for key in operator_keys), *(f"card = {card}\n" for card in self.cards)])
+        """Without IPv6, because a node that has not joined has no firewall."""
+        return "".join([*(f"operator-key = {key}\n" for key in operator_keys), *(f"card = {card}\n" for card in self.cards if not is_ipv6(card))])
 
     def data_mib(self, image: Image) -> int:
         return room_mib(self.data_disk) if self.data_disk else room_mib(self.system_disk, image)
@@ -108,6 +114,14 @@ def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Im
     found_mib, rest_mib = machine.system_disk["bytes"] // MIB, 0 if machine.data_disk else data_mib
     if found_mib < image.disk_mib or room_mib(machine.system_disk, image) < rest_mib:
         raise machine.error(f"found {found_mib} MiB on {system}, expected {image.disk_mib + rest_mib} or more for the role {machine.role}")
+
+
+def require_drivers(machine: Machine, devices: dict[str, str], image: Image) -> None:
+    """`devices`: the modalias of each disk and card, by the disk's name or the card's MAC address."""
+    needed = [machine.system_disk["name"], machine.data_disk.get("name"), *(card.split()[0] for card in machine.cards)]
+    for name in dict.fromkeys(needed):
+        if image.drivers and devices.get(name) and not any(fnmatch.fnmatchcase(devices[name], pattern) for pattern in image.drivers):
+            raise machine.error(f"the image has no driver for {name} ({devices[name]}): choose virtio devices at the provider")
 
 
 def recognise(machine: Machine, planned: Disk, disks: list[Disk], content: str) -> str:

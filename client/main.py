@@ -15,6 +15,8 @@ import dashboard
 import defaults
 import members
 import one_node
+import rescue
+import restart
 import routing
 import status
 import support
@@ -50,18 +52,24 @@ def manage_clusters(command: Command) -> int:
             command.allow("--yes")
             return answer(command, connect.run(command, address))
         case ["create", machines_file]:
-            command.allow("--images", "--restore", "--yes")
+            command.allow("--images", "--restore", "--timeout", "--yes")
             return answer(command, create.run(command, machines_file))
+        case ["rescue", *machines] if machines:
+            command.allow("--yes")
+            return answer(command, rescue.run(command, machines))
         case ["upgrade"]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
                 return answer(command, upgrade.run(transport, command))
+        case ["restart", cluster_file]:
+            with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
+                return answer(command, restart.run(transport, command, cluster_file))
         case ["defaults"]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
                 return apply_defaults(transport, command)
         case ["list"]:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
-    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, "
+    raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, `cluster restart FILE`, `cluster rescue MACHINE`, "
                      "`cluster connect ADDRESS`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 

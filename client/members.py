@@ -6,6 +6,7 @@ import math
 import time
 from typing import Any
 
+import cards
 import cluster_file
 import clusters
 import images
@@ -17,7 +18,7 @@ from clusters import ClientError, Node, UsageError
 from command import Command
 from dialog import confirm, say, warn_of_hosts
 from hosts import Hosts
-from install import INSTALLER_ROLE, Installation, with_trial_keys
+from install import INSTALLER_ROLE, JOURNAL, Installation, with_trial_keys
 from machine import DATA_MIB, MIB, Machine, disk_name
 from transport import Transport, Unreachable
 
@@ -84,13 +85,24 @@ def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: s
     return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], service_addresses(summary))
 
 
+def images_for(transport: Transport, command: Command, roles: set[str]) -> dict[str, images.Image]:
+    """Without --images, they are built as those of the nodes that respond."""
+    if folder := command.value("--images"):
+        return images.load(folder, roles)
+    facts: dict[str, list[dict[str, object]]] = {role: [] for role in roles}
+    for node in (node for node in transport.cluster.vms if node.role in roles):
+        with contextlib.suppress(Unreachable):
+            facts[node.role].append(waiting.ask(transport, node, "machine"))
+    return images.build(transport.cluster.name, images.options_of(facts), (transport.cluster.folder / JOURNAL).exists())
+
+
 def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
     cluster = transport.cluster
     data_node, summary = current(transport)
     if "endpoint" not in summary["nodes"][0]:
         raise ClientError("this command needs a cluster of `supervisor cluster create`")
     hosts = Hosts.load(cluster.folder)
-    loaded = images.load(command.value("--images"), {role} if hosts else {role, INSTALLER_ROLE})
+    loaded = images_for(transport, command, {role} if hosts else {role, INSTALLER_ROLE})
     require_database(summary, loaded)
     names = [node["name"] for node in summary["nodes"]]
     name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
@@ -105,13 +117,17 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
         require_known(transport, summary)
         if is_alive(transport, data_node, name):
             raise ClientError(f"{name} is alive: drain it and power it off first")
-    data_bytes = max(disk["data_bytes"] for disk in waiting.ask(transport, data_node, "machine")["disks"]) if role == "data" else 0
-    installation.examine(data_bytes // MIB)
+    facts = waiting.ask(transport, data_node, "machine")
+    installation.examine(max(disk["data_bytes"] for disk in facts["disks"]) // MIB if role == "data" else 0)
+    if "upgrade" not in facts:  # the data nodes get a new release last
+        machine.cards, refused = cards.for_earlier_release(machine.cards)
+        machine.dropped += refused
     warn_of_hosts(clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf"))
     secrets = transport.call(data_node, ["machine", "secrets"])
+    installation.measure([])
     confirm(command, installation.show_plan())
 
-    installation.write_disks(cluster_file.values(summary["text"], "operator-key"))
+    installation.write_disks(cluster_file.values(summary["text"], "operator-key"), [])
     data_node, summary = current(transport)  # minutes have passed
     text = with_machine(summary, machine)
     if machine.key not in summary["text"]:

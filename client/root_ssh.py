@@ -12,6 +12,7 @@ from clusters import ClientError
 from machine import Machine
 from transport import ALWAYS, DEFAULTS, SSH_FAILED, Unreachable, own_settings
 
+HOST_KEY_CHANGED = "its SSH host key has changed"
 PRELUDE = "set -e; export PATH=$PATH:/usr/sbin:/sbin LC_ALL=C; fail() { echo \"$*\" >&2; exit 1; }\n"
 
 
@@ -25,6 +26,8 @@ def ssh(folder: pathlib.Path, user: str, words: list[str], stdin: IO[bytes] | No
 def explain(machine: Machine, done: "subprocess.CompletedProcess[str]") -> str:
     if found := re.search(r'Please login as the user "([\w.-]+)"', done.stdout):  # cloud-init
         return f"{machine.user} may not log in: name the machine as {found[1]}@{machine.host}"
+    if "IDENTIFICATION HAS CHANGED" in done.stderr:
+        return f"{HOST_KEY_CHANGED}. If you have reinstalled it, run `ssh-keygen -R {machine.host}`"
     text = "; ".join(done.stderr.strip().splitlines()[-3:]) or done.stdout.strip() or "ssh has failed"
     if re.search(r"sudo: (a password|a terminal|sorry|.*not found)|not in the sudoers", done.stderr):
         return f"{text}; expected that {machine.user} may use sudo without a password or a terminal"

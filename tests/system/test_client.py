@@ -182,7 +182,7 @@ def test_an_installer_that_refuses_the_key_is_not_waited_for(cluster, tmp_path):
     shutil.copy(cluster.host_keys, tmp_path / "installing_hosts")
     script = ("import install, machine, pathlib\n"
               f"one = machine.Machine('data1', 'data', 'x', '{cluster.network.address(0)}', stock=False)\n"
-              f"install.Installation('testing', pathlib.Path('{tmp_path}'), [one], {{}}, None).write_disks([])")
+              f"install.Installation('testing', pathlib.Path('{tmp_path}'), [one], {{}}, None).write_disks([], [])")
     said = subprocess.run(["nsenter", f"--net=/run/netns/{cluster.network.hub}", sys.executable, "-Bc", script], cwd=pathlib.Path(TOP, "client"),
                           capture_output=True, text=True, timeout=3 * DEADLINE_S, check=False).stderr.partition("ClientError: ")[2]
     assert "none of your SSH keys is an operator-key" in said and "`Host *.testing`" in said and "firewall" not in said

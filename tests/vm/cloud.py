@@ -2,7 +2,7 @@
 
 Its network is routed. Each machine has a /32 and a gateway outside it. Foreign source addresses are dropped, and so are, silently, packets
 above 1450 bytes between machines. The machines have no watchdog and no disk serials. Those with odd numbers boot by BIOS and have a static
-address; the others boot by UEFI and use DHCP.
+address; the others boot by UEFI and use DHCP. Number 13 has a static IPv6 address, and 15 gets one from its router.
 """
 
 import contextlib
@@ -45,6 +45,11 @@ def mac_of(number):
     return f"52:54:00:cc:00:{number}"
 
 
+def private_card(number):
+    """As arguments of QEMU. It leads nowhere."""
+    return ["-netdev", "hubport,id=private,hubid=1", "-device", f"virtio-net-pci,netdev=private,mac=52:54:00:dd:00:{number},romfile="]
+
+
 def host_key(address, port):
     """Waits for an SSH server."""
     words = ["ssh-keyscan", "-T", "20", "-t", "ed25519", "-p", str(port), address]
@@ -54,7 +59,7 @@ def host_key(address, port):
 
 def stock_debian():
     """A folder with Debian's cloud kernel, a root filesystem with systemd and sshd, and root's key."""
-    folder = CACHE / "stock-debian"
+    folder = CACHE / "stock-debian-2"
     root = folder / "root"
     if (folder / "disk").exists():
         return folder
@@ -68,6 +73,10 @@ def stock_debian():
     (root / "etc/resolv.conf").write_text("")
     for number in NUMBERS:
         static = f"Address={address_of(number)}/32\n[Route]\nGateway={GATEWAY}\nGatewayOnLink=yes"
+        static += "\n[Network]\nAddress=2001:db8:13::2/64\nGateway=fe80::1" * (number == 13)
+        (root / f"etc/systemd/network/private{number}.network").write_text(
+            f"[Match]\nMACAddress=52:54:00:dd:00:{number}\n[Network]\nAddress=10.9.0.{number}/24\n"
+            "[Route]\nDestination=10.8.0.0/16\nGateway=10.9.0.1\n")
         (root / f"etc/systemd/network/{number}.network").write_text(
             f"[Match]\nMACAddress={mac_of(number)}\n[Network]\n{static if number % 2 else 'DHCP=ipv4'}\n")
     run("chroot", root, "systemctl", "enable", "systemd-networkd")
@@ -80,15 +89,16 @@ def stock_debian():
 
 
 class Server:
-    def __init__(self, cloud, number, disk, memory_mib=1024, second_disk=False, serial=True, more=()):
+    def __init__(self, cloud, number, disk, memory_mib=1024, second_disk=False, serial=True, more=(), disk_mib=2600):
         self.cloud, self.number, self.memory_mib, self.serial, self.more = cloud, number, memory_mib, serial, list(more)
-        self.address = address_of(number)
+        self.address, self.mac = address_of(number), mac_of(number)
+        self.boots_its_disk, self.rescue_disk = True, None
         self.disks = [cloud.folder / f"{number}{letter}.raw" for letter in "ab"[:1 + second_disk]]
         self.console = cloud.folder / f"{number}.console"
         self.process = self.thread = None
         self.off, self.lock = threading.Event(), threading.Lock()
         run("cp", "--sparse=always", disk, self.disks[0])
-        for path, mib in zip(self.disks, (2600, 537)):  # the same room for data on either
+        for path, mib in zip(self.disks, (disk_mib, 537)):  # the same room for data on either
             run("truncate", "-s", f"{mib}M", path)
 
     def is_stock(self):
@@ -100,13 +110,14 @@ class Server:
         words = ["qemu-system-x86_64", "-nodefaults", "-display", "none", *accelerator.words(), "-m", self.memory_mib, *self.more,
                  "-qmp", f"unix:{self.console.with_suffix('.qmp')},server=on,wait=off",
                  "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
-                 "-device", f"virtio-net-pci,netdev=net,mac={mac_of(self.number)},romfile="]
+                 "-device", f"virtio-net-pci,netdev=net,mac={self.mac},romfile="]
         words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
         words += [] if self.number % 2 else ["-bios", "/usr/share/ovmf/OVMF.fd"]
-        for index, disk in enumerate(self.disks):
+        words += [] if self.boots_its_disk else ["-boot", "order=d"]
+        for index, disk in enumerate(filter(None, [self.rescue_disk, *self.disks])):
             words += ["-drive", f"if=none,id=disk{index},file={disk},format=raw,cache=unsafe,discard=unmap",
-                      "-device", f"virtio-blk-pci,drive=disk{index},bootindex={index + 1}"]
-        if self.is_stock():  # it has no boot loader, so QEMU has to end at a reboot
+                      "-device", f"virtio-blk-pci,drive=disk{index}" + f",bootindex={index + 1}" * self.boots_its_disk]
+        if self.is_stock() or self.rescue_disk:  # it has no boot loader, so QEMU has to end at a reboot
             words += ["-no-reboot", "-kernel", stock_debian() / "vmlinuz", "-initrd", stock_debian() / "initrd.img",
                       "-append", accelerator.cmdline("root=/dev/vda rw quiet no_timer_check cryptomgr.notests") + " console=ttyS0" * self.serial]
         return list(map(str, words))
@@ -133,14 +144,40 @@ class Server:
                 self.process.kill()
         self.thread.join()
 
-    def throttle(self, iops, bps):
-        """The disk that has the data. 0: no limit."""
-        limits = {"device": f"disk{len(self.disks) - 1}", "iops": iops, "bps": bps, "iops_rd": 0, "iops_wr": 0, "bps_rd": 0, "bps_wr": 0}
+    def reinstall(self):
+        self.cut_power()
+        size = self.disks[0].stat().st_size
+        run("cp", "--sparse=always", stock_debian() / "disk", self.disks[0])
+        os.truncate(self.disks[0], size)
+        self.start().host_key(22)
+
+    @contextlib.contextmanager
+    def in_rescue_system(self):
+        self.cut_power()
+        self.rescue_disk = self.console.with_suffix(".rescue")
+        run("cp", "--sparse=always", stock_debian() / "disk", self.rescue_disk)
+        self.start().host_key(22)
+        yield
+        self.cut_power()
+        self.rescue_disk.unlink()
+        self.rescue_disk = None
+        self.start()
+
+    def tell_qemu(self, command, **arguments):
         with socket.socket(socket.AF_UNIX) as qmp, qmp.makefile() as lines:
             qmp.connect(str(self.console.with_suffix(".qmp")))
-            for request in ({"execute": "qmp_capabilities"}, {"execute": "block_set_io_throttle", "arguments": limits}):
+            for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": arguments}):
                 qmp.sendall(json.dumps(request).encode())
                 assert next(one for one in map(json.loads, lines) if {"return", "error"} & set(one)) == {"return": {}}
+
+    def throttle(self, iops, bps):
+        """The disk that has the data. 0: no limit."""
+        self.tell_qemu("block_set_io_throttle", device=f"disk{len(self.disks) - 1}", iops=iops, bps=bps, iops_rd=0, iops_wr=0, bps_rd=0, bps_wr=0)
+
+    def screen(self):
+        """The text in the memory of its VGA card."""
+        self.tell_qemu("pmemsave", val=0xb8000, size=1 << 15, filename=str(self.console.with_suffix(".screen")))
+        return self.console.with_suffix(".screen").read_bytes()[::2].decode("ascii", "replace")
 
     def said(self):
         return self.console.read_text(errors="replace") if self.console.exists() else ""
@@ -162,7 +199,8 @@ class Cloud:
         self.folder, self.servers = folder, []
         kernel_faults.watch(folder)
         self.accelerator = Accelerator("kvm" if runs_well(str(folder), "-accel", "kvm", "-cpu", "host") else "tcg")
-        self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": ""}
+        self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": "",
+                            "XDG_CACHE_HOME": str(folder / "cache")}
         run(os.path.join(TOP, "image/package.sh"), folder, env=self.environment)
         run("dpkg-deb", "--extract", *folder.glob("*.deb"), folder / "package")
         self.environment["BUILD"] = str(folder / "build")
@@ -206,17 +244,21 @@ class Cloud:
 
     @contextlib.contextmanager
     def network(self):
-        for name, value in (("ipv4/ip_forward", "1"), ("ipv4/conf/default/rp_filter", "1"), ("ipv4/conf/all/rp_filter", "1")):
+        for name, value in (("ipv4/ip_forward", "1"), ("ipv6/conf/all/forwarding", "1"),
+                            ("ipv4/conf/default/rp_filter", "1"), ("ipv4/conf/all/rp_filter", "1")):
             pathlib.Path("/proc/sys/net", name).write_text(value)
         lines = ["link set lo up", *(f"address add {address}/32 dev lo" for address in (GATEWAY, OPERATOR, METADATA))]
         for number in NUMBERS:
             lines += [f"tuntap add tap{number} mode tap", f"link set tap{number} up", f"address add {address_of(1)}/24 dev tap{number} noprefixroute",
                       f"route add {address_of(number)} dev tap{number} src {OPERATOR}"]
+        for number in (13, 15):
+            lines += [f"address add {address}/64 dev tap{number} nodad" for address in ("fe80::1", f"2001:db8:{number}::1")]
         run("ip", "-batch", "-", input="\n".join(lines) + "\n")
         self.drop()
         dhcp = subprocess.Popen(["/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--pid-file", "--leasefile-ro",
                                  f"--dhcp-range={address_of(0)},static,255.255.255.0", "--dhcp-option=option:netmask,255.255.255.255",
                                  f"--dhcp-option=option:classless-static-route,{GATEWAY}/32,0.0.0.0,0.0.0.0/0,{GATEWAY}", "--dhcp-authoritative",
+                                 "--dhcp-range=2001:db8:15::,ra-only",
                                  *(f"--dhcp-host={mac_of(number)},{address_of(number)}" for number in NUMBERS)])
         try:
             yield

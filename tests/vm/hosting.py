@@ -27,6 +27,7 @@ PAGES = {
             foreach ($db->query('SELECT * FROM notes') as $row)
                 if (@file_get_contents("note-$row[n]") === $row['note']) echo "$row[n] ";
         }}""",
+    "client.php": "<?php echo $_SERVER['REMOTE_ADDR'], ' ', $_SERVER['SERVER_ADDR'];",
     "reach.php": "<?php echo @fsockopen($_GET['host'], (int)$_GET['port'], $code, $text, 20) ? 'open' : 'closed';",
 }
 

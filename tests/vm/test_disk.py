@@ -72,7 +72,7 @@ def operator_key(cloud):
 
 def seed_drive(cloud, number, label, user_data):
     text = f"#cloud-config\r\n{operator_key(cloud)}" + f"card = {CARDS[number]}\r\n" * (number == 11)
-    return cloud.seed_drive(number, text, label, user_data)
+    return [*cloud.seed_drive(number, text, label, user_data), "-vga", "std"]
 
 
 def archive_of(files):
@@ -156,6 +156,18 @@ def test_joined_nodes_meet_in_the_tunnel_and_find_the_mtu(pair):
         assert health.recv(100).startswith(b"HTTP/1.1 503"), "it has no php node"
 
 
+def test_a_node_with_a_new_mac_address_is_reached_and_its_screen_shows_who_it_is(pair):
+    node, other = pair
+    node.server.mac = "52:54:00:99:99:99"
+    node.reset()
+    run("ip", "neighbour", "flush", "dev", "tap11")
+    wait_for("the other node", lambda: node.sees(other), BOOT_S)
+    fingerprint = run("ssh-keygen", "-lf", "-", input=node.server.host_key(7922)).split()[1]
+    for text in ("web11: ", f"addresses: {node.server.address}", f"host key: {fingerprint}", "supervisor: "):
+        wait_for(text, lambda: text in node.server.screen())
+        assert text in node.server.said()
+
+
 @pytest.mark.parametrize("dropped, alarm", [("ip length > 1000", "only small packets"), ("udp dport 7948", "no packets")])
 def test_a_broken_tunnel_is_not_ready_and_says_so(pair, dropped, alarm):
     node = pair[0]
@@ -203,10 +215,11 @@ def test_an_image_stays_only_if_it_is_kept_and_the_other_slot_boots_if_it_is_los
         node.do(f"machine try b {seconds}")
         node.reset()
     assert kept.facts()["running"] == "b"
+    kept.do("machine note 0123-a")
     assert b"not permanent" in kept.write("a", kept.cloud.folder / "web").stderr
     kept.do("machine keep b")
     kept.reset()
-    assert kept.facts()["running"] == "b"
+    assert (kept.facts()["running"], kept.facts()["upgrade"]) == ("b", "0123-a")
     kept.reset(SLOT_B_AT)
     wait_for("the end of the trial", lambda: "was not made permanent" in abandoned.server.said() and abandoned.facts()["running"] == "a", BOOT_S)
     assert kept.facts()["running"] == "a"

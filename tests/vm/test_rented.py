@@ -2,7 +2,9 @@
 
 import contextlib
 import os
+import re
 import selectors
+import shutil
 import signal
 import socket
 import subprocess
@@ -10,7 +12,7 @@ import time
 
 import pytest
 
-from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, run, stock_debian
+from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, private_card, run, stock_debian
 from hosting import CREATE, SECRET, SITE, Hosting, get, packets_during
 from nodes import BUILD, recipe, wait_for
 
@@ -18,13 +20,14 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes netwo
 
 BLOG = "blog.example"
 MACHINES = {"data1": (11, {}), "data2": (12, {"second_disk": True}), "php1": (14, {}), "php2": (16, {}),
-            "web1": (13, {"memory_mib": 512}), "web2": (15, {"memory_mib": 512, "serial": False})}
+            "web1": (13, {"memory_mib": 512, "more": private_card(13)}), "web2": (15, {"memory_mib": 512, "serial": False})}
+GROWTH_MIB = 200
 
 
 class Rented(Hosting):
     def __init__(self, cloud, wordpress):
         super().__init__(cloud)
-        self.wordpress = wordpress
+        self.wordpress, self.ipv6 = wordpress, []
         cloud.use_key("hosting", stock_debian() / "key")
         self.servers = {name: cloud.rent(number, stock_debian() / "disk", **options) for name, (number, options) in MACHINES.items()}
         for server in self.servers.values():
@@ -70,7 +73,27 @@ def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(
     plan = hosting.cloud.supervisor(*CREATE, code=1).stderr
     print(plan)
     assert "vda vdb" in plan and "nothing was changed" in plan
+    assert re.search(r"data2 .* [\d.]+ ms +[\d.]+ ms", plan) and "route 10.8.0.0/16 via 10.9.0.1" in plan
     assert all(server.is_stock() for server in hosting.servers.values())
+
+
+def test_no_disk_is_erased_if_udp_is_blocked(hosting):
+    hosting.cloud.drop(f"ip daddr {hosting.servers['php2'].address} udp dport 7948")
+    said = hosting.cloud.supervisor(*CREATE, "--yes", code=1).stderr
+    hosting.cloud.drop()
+    assert "no UDP packet passes to php2 and back on port 7948" in said and "no disk was erased" in said
+    assert all(server.is_stock() for server in hosting.servers.values())
+
+
+def test_one_disk_is_erased_if_the_provider_does_not_boot_it(hosting):
+    """All six once were, and a new Debian on them was not noticed."""
+    first = hosting.servers["web1"]
+    first.boots_its_disk = False
+    said = hosting.cloud.supervisor(*CREATE, "--yes", "--timeout=60", code=1).stderr
+    assert "web1 (203.0.113.13): it has not booted from its disk" in said and "no other disk was erased" in said
+    assert [server for server in hosting.servers.values() if not server.is_stock()] == [first]
+    first.boots_its_disk = True
+    first.reinstall()
 
 
 def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
@@ -82,7 +105,9 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(first.pid, signal.SIGKILL)
-    assert f"http://{hosting.servers['web1'].address}/" in cloud.supervisor(*CREATE, "--yes").stdout
+    said = cloud.supervisor(*CREATE, "--yes").stdout
+    assert f"is running at http://{hosting.servers['web1'].address}/" in said
+    hosting.ipv6 = re.findall(r"\[(2001:.*?)\]", said)
     assert "exists already" in cloud.supervisor(*CREATE, "--yes", code=1).stderr
     hosting.fill()
 
@@ -106,11 +131,11 @@ def open_ports(address, ports):
     with contextlib.ExitStack() as stack:
         selector = stack.enter_context(selectors.DefaultSelector())
         for port in ports:
-            probe = stack.enter_context(socket.socket())
+            probe = stack.enter_context(socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET))
             probe.setblocking(False)
             probe.connect_ex((address, port))
             selector.register(probe, selectors.EVENT_WRITE, port)
-        socket.create_connection((address, 7922), 60).close()  # it has handled the earlier packets by now
+        socket.create_connection((address, 80 if ":" in address else 7922), 60).close()  # it has handled the earlier packets by now
         return {key.data for key, _ in selector.select(0)}
 
 
@@ -119,6 +144,14 @@ def test_only_the_documented_ports_respond(hosting):
     ports = [*range(1, 128), 443, 499, 2049, 2050, 3306, 4789, 7788, 7789, 7922, 7946, 7947, 7948, 7980, 21064, *range(20000, 65536, 997)]
     for name, server in hosting.servers.items():
         assert open_ports(server.address, ports) == ({22, 80, 443, 7922, 7980} if name.startswith("web") else {7922}), name
+    for address in hosting.ipv6:
+        assert open_ports(address, ports) == {22, 80, 443, 7980}, address  # the last sends a reset
+
+
+def test_the_web_nodes_serve_ipv6(hosting):
+    assert len(hosting.ipv6) == 2
+    for address in hosting.ipv6:
+        assert get(address, "/client.php") == (200, f"{address[:11]}::1 {address}")
 
 
 def test_a_site_reaches_the_metadata_service_only_if_the_operator_allows_it(hosting):
@@ -150,10 +183,41 @@ def test_a_data_node_that_pauses_for_two_seconds_or_has_a_throttled_disk_is_not_
 
 
 def test_an_upgrade_fails_no_request(hosting):
+    cloud, upgrade = hosting.cloud, ("cluster", "upgrade", "--images", "next", "--pause=5", "--yes")
+    lock = [cloud.program, "-H", "hosting", "--node", "data2", "machine", "lock"]
+    with subprocess.Popen(lock, env=cloud.environment, stdout=subprocess.PIPE) as other:
+        assert other.stdout.readline() == b"locked\n"
+        said = hosting.do(*upgrade, code=1).stderr
+        other.terminate()
+    assert "data2: another upgrade is running" in said
     with hosting.no_request_fails():
-        print(hosting.do("cluster", "upgrade", "--images", "next", "--pause=5", "--yes").stderr)
+        print(hosting.do(*upgrade).stderr)
     assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("b", "b")}
-    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(hosting.facts("php1")["slots"]["a"]) == 2
+
+
+def test_a_new_laptop_undoes_the_upgrade(hosting):
+    shutil.rmtree(hosting.cloud.folder / "supervisor")
+    hosting.cloud.use_key("hosting", stock_debian() / "key")
+    hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
+    with hosting.no_request_fails():
+        hosting.do("cluster", "upgrade", "--back", "--pause=5", "--yes")
+    assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("a", "a")}
+    assert "have these images already" in hosting.do("cluster", "upgrade", "--back", "--yes").stdout
+
+
+def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
+    """One node has its data on the system disk, and the other on a second one."""
+    with hosting.no_request_fails():
+        for name in ("data1", "data2"):
+            server = hosting.servers[name]
+            hosting.do("--node", name, "poweroff", code=None)
+            server.thread.join()
+            os.truncate(server.disks[-1], server.disks[-1].stat().st_size + (GROWTH_MIB << 20))
+            server.start()
+            hosting.wait_whole()
+        wait_for("the space", lambda: f"has grown by {GROWTH_MIB} MiB" in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
+    assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
+    hosting.serves_and_has_lost_nothing()
 
 
 def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
@@ -165,7 +229,7 @@ def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
 
 
 def test_a_dead_data_node_is_replaced_and_then_serves_alone(hosting):
-    empty = hosting.cloud.rent(18, stock_debian() / "disk")
+    empty = hosting.cloud.rent(18, stock_debian() / "disk", disk_mib=2600 + GROWTH_MIB)
     replace = ("node", "replace", "data2", empty.address, "--images", "next", "--yes")
     assert "data2 is alive" in hosting.do(*replace, code=1).stderr
     hosting.servers["data2"].cut_power()
@@ -205,6 +269,32 @@ def test_a_web_node_joins_and_leaves_while_the_site_is_served(hosting):
     assert "web3" not in hosting.do("config").stdout
 
 
+def test_a_missing_second_card_is_an_alarm(hosting):
+    server = hosting.servers["web1"]
+    for more, missing in (([], True), (private_card(13), False)):
+        server.cut_power()
+        server.more = more
+        server.start()
+        wait_for("its page", lambda: get(server.address, "/", timeout=20)[0] == 200 or time.sleep(1), BOOT_S)
+        assert ("card1: this machine has no such card" in hosting.do("--node", "web1", "why", code=None).stdout) == missing
+
+
+def test_the_lease_and_the_voters_change_in_a_planned_stop(hosting):
+    """An earlier run was interrupted with one node held."""
+    text = hosting.do("config").stdout.replace("lease = 6s", "lease = 7s").replace("php2 web1", "php2 web2")
+    assert "cannot change while the cluster runs" in hosting.do("apply", "-", "--yes", input=text, code=1).stderr
+    (hosting.cloud.folder / "wrong.conf").write_text(text.replace(hosting.servers["php1"].address, address_of(99)))
+    assert "found other nodes, addresses or keys" in hosting.do("cluster", "restart", "wrong.conf", "--yes", code=1).stderr
+    hosting.do("--node", "php1", "machine", "hold")
+    hosting.servers["php1"].cut_power()
+    hosting.servers["php1"].start().host_key(7922)
+    (hosting.cloud.folder / "new.conf").write_text(text)
+    hosting.do("cluster", "restart", "new.conf", "--yes")
+    for name in MACHINES:
+        assert {"lease = 7s", "voters = data1 data2 php1 php2 web2"} <= set(hosting.do("--node", name, "config").stdout.splitlines())
+    hosting.serves_and_has_lost_nothing()
+
+
 def test_only_the_listed_addresses_reach_the_operators_port(hosting):
     def connects(source):
         with contextlib.suppress(TimeoutError), socket.create_connection((hosting.servers["web1"].address, 7922), 10, (source, 0)):
@@ -226,3 +316,24 @@ def test_a_public_address_moves_between_the_cards_of_the_web_nodes(hosting):
         run("ip", "route", "replace", public, "dev", f"tap{hosting.servers[name].number}", "src", OPERATOR)
         wait_for("the move", lambda: hosting.do("lease", "move", "public", name, code=None).returncode == 0)
         wait_for(f"{name} serves it", lambda: get(public, "/", timeout=20)[0] == 200)
+
+
+def test_an_operator_who_has_lost_all_keys_gets_in_again(hosting):
+    cloud, server = hosting.cloud, hosting.servers["data1"]
+    key = cloud.folder / "home/.ssh/id_ed25519"
+    key.parent.mkdir(parents=True)
+    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
+    shutil.rmtree(cloud.folder / "supervisor")
+    cloud.use_key("hosting", key)
+    with open(cloud.folder / "supervisor/clusters/hosting/ssh_config", "a", encoding="ascii") as file:
+        file.write(f"Host {server.address}\nIdentityFile {stock_debian() / 'key'}\n")
+    cloud.environment["HOME"] = str(cloud.folder / "home")
+    assert "permission denied" in hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes", code=255).stderr
+    with server.in_rescue_system():
+        done = hosting.do("cluster", "rescue", server.address, "--yes")
+    assert "- operator-from" in done.stderr and "+ operator-key = admin" in done.stderr
+    for step in re.findall(r"next: (supervisor .*)", done.stdout.replace("ADDRESS", f"{server.address} --yes")):
+        wait_for(step, lambda: time.sleep(5) or subprocess.run(["bash", "-o", "pipefail", "-c", step.replace("supervisor", str(cloud.program))],
+                                                               env=cloud.environment).returncode == 0, BOOT_S)
+    hosting.wait_whole()
+    hosting.serves_and_has_lost_nothing()
