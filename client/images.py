@@ -61,9 +61,9 @@ def load(folder: str, roles: set[str]) -> dict[str, Image]:
 def build(cluster: str, options: dict[str, list[str]], keep: bool = False) -> dict[str, Image]:
     """For the roles of `options`, from Debian's current packages. `keep`: an interrupted installation goes on with its images."""
     folder = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "supervisor-images", cluster)
-    for number, role in enumerate(role for role in sorted(options) if not (keep and (folder / role / "image.json").exists())):
+    for role in (role for role in sorted(options) if not (keep and (folder / role / "image.json").exists())):
         say(f"building the image for {role} nodes")
-        words = ["image", "--disk", f"--profile={role}", "--out", str(folder / role), *options[role], *["--update"] * (number == 0)]
+        words = ["image", "--disk", f"--profile={role}", "--out", str(folder / role), *options[role], "--update"]
         if subprocess.run([os.environ["SUPERVISOR"], *words], stdout=sys.stderr, check=False).returncode != 0:
             raise ClientError(f"cannot build the image for {role} nodes. Build the images on a Debian machine, and name them with --images=DIR")
     return load(str(folder), set(options))

@@ -78,7 +78,7 @@ def known_roles():
 
 def known_parts(role):
     """What `--with` may add to the images of a role: files of image/roles that are called ROLE+NAME."""
-    return sorted(name.partition("+")[2] for name in os.listdir(os.path.join(HERE, "roles")) if name.startswith(role + "+") and name != role + "+disk")
+    return sorted(name.partition("+")[2] for name in os.listdir(os.path.join(HERE, "roles")) if name.startswith(role + "+"))
 
 
 def parse_arguments(argv):
@@ -247,8 +247,7 @@ def bake(options):
         fcntl.flock(lock, fcntl.LOCK_EX)
         step(f"{role}: packages")
         files = ["common", *["common+disk"] * options.disk, role, *(f"{role}+{part}" for part in options.parts)]
-        files += [f"{role}+disk"] if options.disk and os.path.exists(os.path.join(HERE, "roles", f"{role}+disk")) else []
-        wanted = [package for file in files for package in packages.get("image-" + file, [])]
+        wanted = list({package for file in files for package in packages.get("image-" + file, [])})
         image = Image(Debs(cache, "+".join([role, *options.parts, *["disk"] * options.disk]), wanted, update=options.update, say=step))
         names = [name for file in files for name in image.role(file)]
         if image.has_php:
@@ -267,6 +266,8 @@ def bake(options):
             image.tree.file("/image/options", disk.options(options.parts, options.php, options.append))
     image.used.add(sbom.package(kernel_record, RELEASE))
     image.tree.file(f"/image/{sbom.NAME}", sbom.text(options.profile, image.used))
+    if options.disk:
+        image.tree.file("/image/packages", sbom.for_updates(image.used, image.debs.chosen_at()))
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
     program = image.tree.read("/init")
     for source, _, destination in additions:

@@ -10,7 +10,6 @@ from baking import BakeError, sbom
 from baking.archive import CODENAMES, VERSION_ORDER, Archive, Offer, is_older
 
 EXIT_SECURITY_UPDATES = 3
-KERNEL = "linux-image-amd64"
 
 
 class Update(NamedTuple):
@@ -22,14 +21,9 @@ class Update(NamedTuple):
     kind: str  # security, other or removed
 
 
-def followed_name(package: sbom.Package) -> str:
-    """Each kernel is a package of another name."""
-    return KERNEL if package.name.startswith("linux-image-") else package.name
-
-
 def updates(image: str, packages: list[sbom.Package], offers: dict[int, list[Offer]]) -> Iterator[Update]:
     for package in packages:
-        known = [offer for offer in offers[package.release] if offer.package == followed_name(package)]
+        known = [offer for offer in offers[package.release] if offer.package == sbom.followed_name(package)]
         newer = [offer for offer in known if is_older(package.version, offer.version)]
         if newer:
             kind = "security" if any(offer.security for offer in newer) else "other"
@@ -45,7 +39,7 @@ def current_offers(cache: str, packages: list[sbom.Package]) -> dict[int, list[O
             raise BakeError(f"found packages of Debian {release}, expected one of {', '.join(map(str, CODENAMES))}")
         archive = Archive(cache, release)
         archive.update()
-        offers[release] = archive.offers(sorted({followed_name(package) for package in packages if package.release == release}))
+        offers[release] = archive.offers(sorted({sbom.followed_name(package) for package in packages if package.release == release}))
     return offers
 
 

@@ -10,4 +10,4 @@ watchdog = 30s
 sysctl = net.ipv4.tcp_syn_linear_timeouts=0
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
-services = log kernel names network clock gossip settings agent %{operator} share@%{shares} backends visitors lighttpd spool ssh-forward@%{ssh} web@%{leases.web} health@%{health-port} monitor metrics@%{metrics-port} %{syslog} %{notify} memory
+services = log kernel names network clock gossip settings agent %{operator} share@%{shares} backends visitors lighttpd spool ssh-forward@%{ssh} web@%{leases.web} health@%{health-port} monitor metrics@%{metrics-port} %{syslog} %{notify} memory %{updates}

@@ -5,4 +5,4 @@ boot-modules = virtio_pci virtio_net virtio_blk virtio_console virtio-rng button
 boot-modules = virtio_scsi ahci nvme sd_mod
 watchdog = 30s
 lock-down = yes
-services = log kernel names network clock gossip settings agent %{operator} monitor metrics@%{metrics-port} %{syslog} memory
+services = log kernel names network clock gossip settings agent %{operator} monitor metrics@%{metrics-port} %{syslog} memory %{updates}

@@ -68,6 +68,10 @@ class Debs:
 
     # --- the plan
 
+    def chosen_at(self) -> float:
+        """When the versions were current. The lists may be older than the plan."""
+        return min(os.path.getmtime(path) for path in (self.plan_path, self.archive.complete) if os.path.exists(path))
+
     def _make_plan(self, update):
         if update:
             self.archive.update()

@@ -6,6 +6,7 @@ import urllib.parse
 from typing import Iterable, NamedTuple
 
 from . import BakeError
+from .archive import CODENAMES
 
 NAME = "sbom.json"
 PURL = re.compile(r"pkg:deb/debian/([a-z0-9][^@]*)@(\d[^?]*)\?arch=(\w+)&distro=debian-(\d+)")
@@ -21,6 +22,17 @@ class Package(NamedTuple):
 
 def package(record: dict[str, str], release: int) -> Package:
     return Package(record["Package"], record["Version"], release, record["Filename"].rsplit("_", 1)[1].removesuffix(".deb"), record["SHA256"])
+
+
+def followed_name(it: Package) -> str:
+    """Each kernel is a package of another name."""
+    return "linux-image-amd64" if it.name.startswith("linux-image-") else it.name
+
+
+def for_updates(packages: Iterable[Package], chosen_at: float) -> bytes:
+    """As services/operation/updates/packages.h reads it."""
+    lines = sorted(f"{CODENAMES[it.release]} {followed_name(it)} {it.version}\n" for it in packages)
+    return "".join([f"{int(chosen_at) // 86400}\n", *lines]).encode()
 
 
 def _component(it: Package) -> dict[str, object]:

@@ -3,17 +3,20 @@
 The tests are one story, in order.
 """
 
+import http.server
 import io
 import json
+import lzma
 import os
 import socket
 import subprocess
 import tarfile
+import threading
 import time
 
 import pytest
 
-from cloud import BOOT_S, GATEWAY, Cloud, address_of, mac_of, run
+from cloud import BOOT_S, GATEWAY, OPERATOR, Cloud, address_of, mac_of, run
 from nodes import CommandFailed, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
@@ -102,6 +105,7 @@ def config_drive(cloud):
 def invitation(nodes):
     """The data node never comes."""
     text = f"cluster = pair\nvoters = web11\nnetwork = wireguard\nhealth-port = 7980\n{operator_key(nodes[0].cloud)}"
+    text += f"updates = http://{OPERATOR}:8000\n"
     keys = {node.server.number: node.facts() for node in nodes} | {13: {"key": "C" * 42 + "A=", "tunnel_key": "D" * 42 + "A="},
                                                                    14: {"key": "E" * 42 + "A=", "tunnel_key": "F" * 42 + "A="}}
     for number, role in ((11, "web"), (12, "web"), (13, "data"), (14, "php")):
@@ -166,6 +170,18 @@ def test_a_node_with_a_new_mac_address_is_reached_and_its_screen_shows_who_it_is
     for text in ("web11: ", f"addresses: {node.server.address}", f"host key: {fingerprint}", "supervisor: "):
         wait_for(text, lambda: text in node.server.screen())
         assert text in node.server.said()
+
+
+def test_a_security_update_of_the_kernel_is_an_alarm(pair):
+    class Archive(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + lzma.compress(b"Package: linux-image-amd64\nVersion: 99.1-1\n"))
+
+    with http.server.HTTPServer((OPERATOR, 8000), Archive) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        pair[0].do("restart updates")
+        wait_for("the alarm", lambda: b"security updates, such as linux-image-amd64" in pair[0].ssh("why").stdout)
+        server.shutdown()
 
 
 @pytest.mark.parametrize("dropped, alarm", [("ip length > 1000", "only small packets"), ("udp dport 7948", "no packets")])

@@ -74,7 +74,8 @@ static bool is_shared(const char *kind)
 {
 	static const char *const shared[] = {"backup", "certificate", "database",   "floating-ip",
 					     "full",   "mail",	      "nameserver", "nearly-full",
-					     "notify", "quota",	      "syslog",	    "tunnel"};
+					     "notify", "quota",	      "syslog",	    "tunnel",
+					     "updates"};
 
 	for (size_t i = 0; i < sizeof(shared) / sizeof(*shared); i++)
 		if (strcmp(kind, shared[i]) == 0)
