@@ -12,6 +12,8 @@ from machine import Machine
 HOST_NUMBERS = {"data": range(11, 13), "witness": range(13, 14), "php": range(21, 60), "web": range(61, 100)}
 SECTION = r"(?m)^(?=[ \t]*\[)"
 DATA_PARTITION = "partition:supervisor-data"
+OF_MACHINE = ("endpoint", "card", "key", "tunnel-key", "host")
+OWN_VM = "# `cluster create` has made this VM"
 
 
 def pair(line: str) -> tuple[str, str]:
@@ -26,6 +28,10 @@ def values(text: str, key: str) -> list[str]:
 def joined(text: str) -> str:
     """With each key on one line."""
     return re.sub(r"\\[ \t]*\n", " ", re.sub(r"(?m)^[ \t]*#.*\\[ \t]*\n", "", text))
+
+
+def settings(text: str) -> list[tuple[str, str]]:
+    return [found for found in map(pair, joined(text).splitlines()) if found[0]]
 
 
 def without(text: str, keys: Collection[str]) -> str:
@@ -51,8 +57,12 @@ def address_lines(machine: Machine) -> str:
     return f"endpoint = {machine.endpoint}\n" + "".join(f"card = {card}\n" for card in machine.cards)
 
 
+def host_line(host: str) -> str:
+    return f"host = {host}    {OWN_VM}\n"
+
+
 def machine_lines(machine: Machine) -> str:
-    return f"{address_lines(machine)}key = {machine.key}\ntunnel-key = {machine.tunnel_key}\n" + f"host = {machine.host}\n" * machine.virtual
+    return f"{address_lines(machine)}key = {machine.key}\ntunnel-key = {machine.tunnel_key}\n" + host_line(machine.host) * machine.virtual
 
 
 def add_node(text: str, machine: Machine, network: ipaddress.IPv4Network) -> str:
@@ -80,11 +90,11 @@ def replace_keys(text: str, name: str, keys: tuple[str, ...], lines: str) -> str
 
 
 def replace_node(text: str, machine: Machine) -> str:
-    return replace_keys(text, machine.name, ("endpoint", "card", "key", "tunnel-key", "host"), machine_lines(machine))
+    return replace_keys(text, machine.name, OF_MACHINE, machine_lines(machine))
 
 
 def set_host(text: str, name: str, host: str) -> str:
-    return replace_keys(text, name, ("host",), f"host = {host}\n")
+    return replace_keys(text, name, ("host",), host_line(host))
 
 
 def remove_node(text: str, name: str, successor: str) -> str:

@@ -43,9 +43,8 @@ def with_trial_keys(machine: Machine) -> Machine:
     return dataclasses.replace(machine, key=random_key(), tunnel_key=random_key())
 
 
-def invitation(text: str, secrets: str) -> bytes:
-    """With the earliest time, so that any applied settings are newer."""
-    return ustar.pack({"cluster.conf": text.encode(), "secrets": secrets.encode()}, mtime=1)
+def invitation(text: str, secrets: str, time: int) -> bytes:
+    return ustar.pack({"cluster.conf": text.encode(), "secrets": secrets.encode()}, mtime=time)
 
 
 def scan_host_key(machine: Machine) -> str:
@@ -58,7 +57,7 @@ def scan_host_key(machine: Machine) -> str:
 def disk_rows(machine: Machine) -> list[dict[str, str]]:
     data = "data" if machine.role == "data" else "cache"
     uses = {machine.system_disk["name"]: f"system and {data}" if DATA_MIB[machine.role] and not machine.data_disk else "system",
-            machine.data_disk.get("name"): data}
+            machine.data_disk.get("name"): data + ", which is kept" * machine.keeps_data}
     return [{"node": machine.name, "name": disk["name"], "size": size(disk["bytes"]), "model": model(disk),
              "use": uses.get(disk["name"], "none: ephemeral" if is_ephemeral(disk) else "none")} for disk in machine.disks]
 
@@ -78,7 +77,7 @@ class Installation:
                 raise ClientError(f"the installation of {' '.join(one.host for one in self.machines)} is not finished. Repeat its command, "
                                   f"or give it up by removing {folder / JOURNAL}")
             for recorded, named in zip(self.machines, machines):
-                recorded.user, recorded.wanted_disk = named.user, named.wanted_disk
+                recorded.user, recorded.wanted_disk, recorded.may_keep_data = named.user, named.wanted_disk, named.may_keep_data
             say("continuing the interrupted installation")
 
     @property
@@ -191,7 +190,8 @@ class Installation:
                      "disk": size(one.system_disk["bytes"])} for one in self.machines]
             say("\n".join(table(rows, name="NODE", host="HOST", endpoint="ADDRESS", memory="MEMORY", disk="DISK")) + "\n")
             return "These VMs will be created."
-        rows = [{"name": one.name, "endpoint": one.endpoint, "erased": " ".join(disk["name"] for disk in (one.system_disk, one.data_disk) if disk),
+        rows = [{"name": one.name, "endpoint": one.endpoint,
+                 "erased": " ".join(disk["name"] for disk in (one.system_disk, {} if one.keeps_data else one.data_disk) if disk),
                  "data": size(one.data_mib(self.images[one.role]) << 20) if DATA_MIB[one.role] else "",
                  "trip": f"{one.round_trip_ms:.1f} ms" * bool(one.round_trip_ms), "flush": f"{one.flush_ms:.1f} ms" * bool(one.flush_ms)}
                 for one in self.machines]
@@ -206,7 +206,7 @@ class Installation:
             say(f"warning: {machine.name}: {warning}")
         for machine in (machine for machine in self.machines if not machine.stock):
             say(f"{machine.name}: its console must show the host key {machine.host_key}")
-        return "Everything on these disks will be lost."
+        return "Everything on the erased disks will be lost."
 
     # --- a reset brings the old system back
 
@@ -266,7 +266,7 @@ class Installation:
             say(f"{machine.name}: writing the system to {system}")
             transport.call(node, ["machine", "install", system, image.blake2b["boot.img"]], image.folder / "boot.img")
             transport.call(node, ["machine", "write", "a", image.blake2b["slot.tar"]], image.folder / "slot.tar")
-        if DATA_MIB[machine.role]:
+        if DATA_MIB[machine.role] and not machine.keeps_data:
             say(f"{machine.name}: erasing the data partition on {data}")
             transport.call(node, ["machine", "erase", data])
         machine.written = True
@@ -308,12 +308,12 @@ class Installation:
         self._on_all(write, [first], "no other disk was erased; " * (sum(machine.written for machine in self.machines) < 2))
         self._on_all(write)
 
-    def join(self, text: str, secrets: dict[str, str]) -> None:
-        """`secrets`: lines of node.conf, by role."""
+    def join(self, text: str, secrets: dict[str, str], time: int = 1) -> None:
+        """`secrets`: lines of node.conf, by role. Settings that were applied after `time` replace `text`."""
         def join_one(transport: Transport, machine: Machine) -> None:
             node = machine.node
             if not machine.joined and waiting.ask(transport, node, "machine")["unjoined"]:
-                transport.call(node, ["machine", "join", machine.name], invitation(text, secrets.get(machine.role, "")))
+                transport.call(node, ["machine", "join", machine.name], invitation(text, secrets.get(machine.role, ""), time))
             machine.joined = True
             self._record()
             with contextlib.suppress(ClientError):  # an interrupted run may have rebooted it

@@ -37,6 +37,7 @@ class Machine:
     virtual: bool = False  # a VM that we make on `host`
     user: str = "root"  # on `host`; any other uses sudo
     wanted_disk: str = ""  # the operator's choice of `data_disk`
+    may_keep_data: bool = False  # `wanted_disk` may be that of an earlier data node
     disks: list[Disk] = dataclasses.field(default_factory=list)  # all that it has
     dropped: list[str] = dataclasses.field(default_factory=list)  # of its network
     round_trip_ms: float = 0  # to the farthest other machine; 0: not measured
@@ -51,6 +52,10 @@ class Machine:
     @property
     def node(self) -> Node:
         return Node(self.name, self.role, self.endpoint, False)
+
+    @property
+    def keeps_data(self) -> bool:
+        return bool(self.data_disk.get("content") == "data")
 
     def error(self, text: str) -> ClientError:
         return ClientError(f"{self.name} ({self.host}): {text}")
@@ -83,8 +88,12 @@ def disk_name(word: str) -> str:
     return name
 
 
+def is_kept(machine: Machine, disk: Disk) -> bool:
+    return machine.may_keep_data and (disk["name"], disk["content"]) == (machine.wanted_disk, "data")
+
+
 def choose_data_disk(machine: Machine, others: dict[str, Disk], data_mib: int) -> Disk:
-    """Empty: the rest of the system disk. Not even the operator can choose a disk with content."""
+    """Empty: the rest of the system disk. Not even the operator can have a disk with content erased."""
     fit = {name: disk for name, disk in others.items() if disk["content"] == "empty" and room_mib(disk) >= data_mib}
     if not data_mib or machine.wanted_disk in (SYSTEM, machine.system_disk["name"]):
         return {}
@@ -92,7 +101,7 @@ def choose_data_disk(machine: Machine, others: dict[str, Disk], data_mib: int) -
         return max((disk for disk in fit.values() if not is_ephemeral(disk)), key=lambda disk: disk["bytes"], default={})
     if not (wanted := others.get(machine.wanted_disk)):
         raise machine.error(f"found no disk {machine.wanted_disk} with sectors of 512 bytes, expected one of: {' '.join([SYSTEM, *others])}")
-    if wanted["name"] not in fit:
+    if wanted["name"] not in fit and not is_kept(machine, wanted):
         raise machine.error(f"found {'room for %d MiB' % room_mib(wanted) if wanted['content'] == 'empty' else 'data'} on {wanted['name']}, "
                             f"expected an empty disk with room for {data_mib} MiB")
     return wanted
@@ -107,8 +116,10 @@ def choose_disks(machine: Machine, facts: dict[str, Any], system: str, image: Im
     if system not in disks:
         raise machine.error(f'found the system on "{system}", expected one disk with sectors of 512 bytes')
     machine.system_disk, machine.disks = disks.pop(system), facts["disks"]
-    if old := [disk["name"] for disk in facts["disks"] if disk["content"] in ("system", "data") and disk["name"] != system]:
-        raise machine.error(f"found a disk of another node, {old[0]}: detach it")
+    for disk in facts["disks"]:
+        if disk["content"] in ("system", "data") and disk["name"] != system and not is_kept(machine, disk):
+            keep = f", or keep its data with `node replace --data-disk={disk['name']}`" * (disk["content"] == machine.role == "data")
+            raise machine.error(f"found a disk of another node, {disk['name']}: detach it{keep}")
     data_mib = max(data_mib, DATA_MIB[machine.role])
     machine.data_disk = choose_data_disk(machine, disks, data_mib)
     found_mib, rest_mib = machine.system_disk["bytes"] // MIB, 0 if machine.data_disk else data_mib

@@ -17,6 +17,7 @@ import members
 import one_node
 import rescue
 import restart
+import revive
 import routing
 import status
 import support
@@ -91,7 +92,7 @@ def run(transport: Transport, command: Command) -> int:
         refuse_extras(command, 0)
         return top.run(transport, command.has("--json"))
     if command.verb == "node":
-        return answer(command, members.run(transport, command))
+        return answer(command, (revive if command.has("--offline") else members).run(transport, command))
     if command.verb == "vm":
         return answer(command, vm_move.run(transport, command))
     if command.verb == "support":

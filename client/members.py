@@ -79,7 +79,8 @@ def vm_of(summary: dict[str, Any], node: Node) -> Machine:
 
 def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: str, host: str) -> Machine:
     if not hosts:
-        if any("host" in node and vm_plan.mac(node["endpoint"]) in summary["text"] for node in summary["nodes"]):  # it would erase a host
+        marks = [cluster_file.OWN_VM, *(vm_plan.made_up_mac(node["endpoint"]) for node in summary["nodes"] if "host" in node)]
+        if any(mark in summary["text"] for mark in marks):  # it would erase a host
             raise ClientError("this cluster runs on your own hosts: get its folder, with vms.json, from the operator who created it")
         return machines_file.rented_machine(name, role, host)
     return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], service_addresses(summary))
@@ -96,22 +97,31 @@ def images_for(transport: Transport, command: Command, roles: set[str]) -> dict[
     return images.build(transport.cluster.name, images.options_of(facts), (transport.cluster.folder / JOURNAL).exists())
 
 
-def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
+def installation_for(transport: Transport, command: Command, summary: dict[str, Any], role: str, host: str, name: str) -> Installation:
     cluster = transport.cluster
-    data_node, summary = current(transport)
     if "endpoint" not in summary["nodes"][0]:
         raise ClientError("this command needs a cluster of `supervisor cluster create`")
     hosts = Hosts.load(cluster.folder)
     loaded = images_for(transport, command, {role} if hosts else {role, INSTALLER_ROLE})
     require_database(summary, loaded)
-    names = [node["name"] for node in summary["nodes"]]
-    name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
     machine = new_machine(summary, hosts, name, role, host)
     if disk := command.value("--data-disk"):
         if hosts or not DATA_MIB[role]:
             raise UsageError("found --data-disk, expected it only for a rented data or php machine")
-        machine.wanted_disk = disk_name(disk)
-    installation = Installation(cluster.name, cluster.folder, [machine], loaded, hosts)
+        machine.wanted_disk, machine.may_keep_data = disk_name(disk), role == "data"
+    return Installation(cluster.name, cluster.folder, [machine], loaded, hosts)
+
+
+def install(transport: Transport, command: Command, role: str, host: str, name: str = "") -> str:
+    def require_alive() -> None:
+        if not is_alive(new, data_node, name):
+            raise ClientError(f"{data_node.name} does not hear {name}")
+
+    cluster = transport.cluster
+    data_node, summary = current(transport)
+    names = [node["name"] for node in summary["nodes"]]
+    name = name or next(f"{role}{number}" for number in itertools.count(1) if f"{role}{number}" not in names)
+    installation = installation_for(transport, command, summary, role, host, name)
     [machine] = installation.machines
     if not installation.resumed:
         require_known(transport, summary)
@@ -135,11 +145,12 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
         transport.call(data_node, ["apply", "-", "--yes"], text.encode())
     installation.join(text, {"data": secrets, "php": "".join(f"database-key = {key}\n" for key in cluster_file.values(secrets, "database-key"))})
     with contextlib.closing(Transport(clusters.register(cluster.folder, clusters.summarize(text, "cluster.conf"), installation.host_keys))) as new:
+        waiting.retry(new, require_alive)
+        installation.finish()  # another node may need replacing during the copy
         if role == "data":
             say(f"{machine.name}: copying the data; this continues if you interrupt the command")
             waiting.retry(new, lambda: waiting.require_redundancy(new, [machine.name]), math.inf)
         waiting.retry(new, lambda: waiting.require_ready(new, data_node, [machine.name]))
-    installation.finish()
     return f"{machine.name} is ready at {machine.endpoint}"
 
 

@@ -92,7 +92,7 @@ def measure(folder: pathlib.Path, machine: Machine, image: Image, machines: list
             results = json.loads(run(folder, machine, script, image=image)[-1])
         if health.fits(results, probes.SHAPE):
             machine.round_trip_ms = max((one["round_trip_us"] for one in results), default=0) / 1000
-    if machine.role == "data":
+    if machine.role == "data" and not machine.keeps_data:
         lines = root_ssh.run(folder, machine, FLUSH, disk=machine.data_disk.get("name", ""), count=FLUSHES)
         machine.flush_ms = int(lines[-1]) / FLUSHES / 1e6 if lines and lines[-1].isdecimal() else 0
 

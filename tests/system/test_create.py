@@ -190,6 +190,9 @@ def test_check_warns_if_the_loss_of_one_host_stops_the_sites(client, tmp_path, m
     (".41/24", ".250/24", "found no address for web2"),
     ("witness = ", "witness = debian@", 'witness: found "debian@203.0.113.4", expected root'),
     ("100G", "100", 'data-disk: found "100", expected a size'),
+    ("site =", "mtu = 1000\nsite =", "mtu: found \"1000\", expected 1280 to 9000"),
+    ("site =", "macs = 00:50:56:00:00:01 00:50:56:00:00:01\nsite =", "expected different MAC addresses"),
+    ("site =", "macs = 00:50:56:00:00:01\nsite =", "macs: found 1, expected one for each address from first-address to 203.0.113.42"),
     ("gateway", "#", 'found no key "gateway"'),
     ("site =", "web = x y\nsite =", "either rented machines or `hosts`"),
 ])
@@ -211,6 +214,14 @@ def test_a_new_vm_gets_an_address_that_nothing_else_has(client, tmp_path):
     assert "runs on your own hosts" in refusal(client, client.members.new_machine, summary, None, "php3", "php", "x")
 
 
+def test_vms_get_the_mac_addresses_and_the_mtu_of_the_provider(client):
+    text = planned(client, OWN + "mtu = 1400\nmacs = " + ", ".join(f"00-50-56-0A-00-0{number}" for number in range(7)))
+    order = client.create.read_order("hosting.conf")
+    assert "card = 00:50:56:0a:00:06 203.0.113.47/24 via 203.0.113.1 mtu 1400\n" in text
+    assert '<mac address="00:50:56:0a:00:06"/>' in order.vms.domain(order.machines[-1], kvm=True)
+    assert "runs on your own hosts" in refusal(client, client.members.new_machine, client.clusters.summarize(text, ""), None, "php3", "php", "x")
+
+
 def disk(name, mib, content):
     return {"name": name, "bytes": mib << 20, "sector_bytes": 512, "content": content, "fingerprint": "" if content == "empty" else name}
 
@@ -224,6 +235,16 @@ def test_only_an_empty_second_disk_is_erased_even_if_the_next_kernel_swaps_the_n
     assert client.machine.recognise(machine, machine.system_disk, swapped, "system") == "sdc"
     assert client.machine.recognise(machine, machine.data_disk, swapped, "data") == "sdb"
     assert "finds 2 disks" in refusal(client, client.machine.recognise, machine, machine.system_disk, [disks[0], swapped[0]], "system")
+
+
+def test_the_disk_of_a_dead_data_node_is_kept_only_by_name(client, tmp_path, capsys):
+    facts = {"memory_mib": 1000, "disks": [disk("sda", 2500, "other"), disk("sdb", 900, "data")]}
+    machine = client.machine.Machine("data1", "data", "x", wanted_disk="sdb")
+    assert "keep its data with `node replace --data-disk=sdb`" in refusal(client, client.machine.choose_disks, machine, facts, "sda", IMAGE)
+    machine.may_keep_data = True
+    client.machine.choose_disks(machine, facts, "sda", IMAGE)
+    client.install.Installation("hosting", tmp_path, [machine], {"data": IMAGE}, None).show_plan()
+    assert re.search(r"(?s)data1 +- +sda +\d.*sdb .* data, which is kept", capsys.readouterr().err)
 
 
 STORE = "Amazon EC2 NVMe Instance Storage"
