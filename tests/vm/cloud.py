@@ -14,6 +14,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -28,6 +29,7 @@ CACHE = pathlib.Path(os.environ.get("CACHE") or os.path.join(TOP, ".cache"))
 GATEWAY, OPERATOR, METADATA = "172.31.1.1", "198.51.100.1", "169.254.169.254"
 NUMBERS = range(11, 20)
 BOOT_S = 1200
+VIRTIO = "virtio-blk-pci"
 CLONE_NEWNET = 0x40000000
 
 
@@ -57,9 +59,19 @@ def host_key(address, port):
     return found.strip().partition(" ")[2]
 
 
-def stock_debian():
-    """A folder with Debian's cloud kernel, a root filesystem with systemd and sshd, and root's key."""
-    folder = CACHE / "stock-debian-2"
+def add_cloud_init(root, key):
+    """As in Debian's cloud image: root is told to log in as `debian`, who has sudo."""
+    seed = root / "var/lib/cloud/seed/nocloud"
+    seed.mkdir(parents=True)
+    (seed / "meta-data").write_text(json.dumps({"instance-id": "rented", "public-keys": [key.read_text().strip()]}))
+    (seed / "user-data").write_text("#cloud-config\n{}\n")
+    (root / "etc/cloud/cloud.cfg.d/provider.cfg").write_text(
+        "datasource_list: [NoCloud]\nnetwork: {config: disabled}\nssh_genkeytypes: [ed25519]\nssh_deletekeys: false\n")
+
+
+def stock_debian(release=12):
+    """A folder with Debian's cloud kernel, a root filesystem with systemd and sshd, and the key for its login. 13 has cloud-init."""
+    folder = CACHE / f"stock-debian-{release}"
     root = folder / "root"
     if (folder / "disk").exists():
         return folder
@@ -67,9 +79,13 @@ def stock_debian():
     folder.mkdir(parents=True)
     (folder / "apt.conf").write_text("".join(line for line in run("apt-config", "dump", "Acquire").splitlines(True) if "::http" in line))
     run("mmdebstrap", "--variant=essential", f"--aptopt={folder / 'apt.conf'}", f"--keyring={archive.KEYRING}",
-        "--include=linux-image-cloud-amd64,systemd-sysv,udev,openssh-server,iproute2", "bookworm", root, archive.host_mirrors()[0])
+        "--include=linux-image-cloud-amd64,systemd-sysv,udev,openssh-server,iproute2" + ",cloud-init,sudo" * (release > 12),
+        archive.CODENAMES[release], root, archive.host_mirrors()[0])
     run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", folder / "key")
-    run("install", "-D", folder / "key.pub", root / "root/.ssh/authorized_keys")
+    if release > 12:
+        add_cloud_init(root, folder / "key.pub")
+    else:
+        run("install", "-D", folder / "key.pub", root / "root/.ssh/authorized_keys")
     (root / "etc/resolv.conf").write_text("")
     for number in NUMBERS:
         static = f"Address={address_of(number)}/32\n[Route]\nGateway={GATEWAY}\nGatewayOnLink=yes"
@@ -82,24 +98,37 @@ def stock_debian():
     run("chroot", root, "systemctl", "enable", "systemd-networkd")
     for name in ("vmlinuz", "initrd.img"):
         shutil.copy(root / name, folder)
-    run("/usr/sbin/mke2fs", "-q", "-t", "ext4", "-d", root, folder / "disk.new", "1G")
+    run("/usr/sbin/mke2fs", "-q", "-t", "ext4", "-L", "root", "-d", root, folder / "disk.new", "1G")
     shutil.rmtree(root)
     (folder / "disk.new").rename(folder / "disk")
     return folder
 
 
+def released_package(commit):
+    """The Debian package of a release, from this repository's history."""
+    folder = CACHE / f"release-{commit}"
+    if not any(folder.glob("*.deb")):
+        with tempfile.TemporaryDirectory() as source:
+            run("sh", "-ec", f"git -C '{TOP}' archive {commit} | tar -x", cwd=source)
+            run("./build.sh", "package", folder, cwd=source, env={"PATH": os.environ["PATH"], "CACHE": str(CACHE)})
+    return next(folder.glob("*.deb"))
+
+
 class Server:
-    def __init__(self, cloud, number, disk, memory_mib=1024, second_disk=False, serial=True, more=(), disk_mib=2600):
+    def __init__(self, cloud, number, disk, memory_mib=1024, serial=True, more=(), disks=((VIRTIO, 2600 << 20),)):
+        """`disks`: QEMU's device and the bytes of each. The first gets a copy of `disk`."""
         self.cloud, self.number, self.memory_mib, self.serial, self.more = cloud, number, memory_mib, serial, list(more)
         self.address, self.mac = address_of(number), mac_of(number)
         self.boots_its_disk, self.rescue_disk = True, None
-        self.disks = [cloud.folder / f"{number}{letter}.raw" for letter in "ab"[:1 + second_disk]]
+        self.stock = disk.parent if disk.parent.name.startswith("stock-debian") else None
+        self.devices = {cloud.folder / f"{number}-{index}.raw": device for index, (device, _) in enumerate(disks)}
+        self.disks = list(self.devices)
         self.console = cloud.folder / f"{number}.console"
         self.process = self.thread = None
         self.off, self.lock = threading.Event(), threading.Lock()
         run("cp", "--sparse=always", disk, self.disks[0])
-        for path, mib in zip(self.disks, (disk_mib, 537)):  # the same room for data on either
-            run("truncate", "-s", f"{mib}M", path)
+        for path, (_, size) in zip(self.disks, disks):
+            run("truncate", "-s", size, path)
 
     def is_stock(self):
         with open(self.disks[0], "rb") as disk:
@@ -114,12 +143,13 @@ class Server:
         words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
         words += [] if self.number % 2 else ["-bios", "/usr/share/ovmf/OVMF.fd"]
         words += [] if self.boots_its_disk else ["-boot", "order=d"]
+        words += ["-device", "virtio-scsi-pci"] * any(device.startswith("scsi") for device in self.devices.values())
         for index, disk in enumerate(filter(None, [self.rescue_disk, *self.disks])):
             words += ["-drive", f"if=none,id=disk{index},file={disk},format=raw,cache=unsafe,discard=unmap",
-                      "-device", f"virtio-blk-pci,drive=disk{index}" + f",bootindex={index + 1}" * self.boots_its_disk]
+                      "-device", f"{self.devices.get(disk, VIRTIO)},drive=disk{index}" + f",bootindex={index + 1}" * self.boots_its_disk]
         if self.is_stock() or self.rescue_disk:  # it has no boot loader, so QEMU has to end at a reboot
-            words += ["-no-reboot", "-kernel", stock_debian() / "vmlinuz", "-initrd", stock_debian() / "initrd.img",
-                      "-append", accelerator.cmdline("root=/dev/vda rw quiet no_timer_check cryptomgr.notests") + " console=ttyS0" * self.serial]
+            words += ["-no-reboot", "-kernel", self.stock / "vmlinuz", "-initrd", self.stock / "initrd.img",
+                      "-append", accelerator.cmdline("root=LABEL=root rw quiet no_timer_check cryptomgr.notests") + " console=ttyS0" * self.serial]
         return list(map(str, words))
 
     def keep_running(self):
@@ -147,7 +177,7 @@ class Server:
     def reinstall(self):
         self.cut_power()
         size = self.disks[0].stat().st_size
-        run("cp", "--sparse=always", stock_debian() / "disk", self.disks[0])
+        run("cp", "--sparse=always", self.stock / "disk", self.disks[0])
         os.truncate(self.disks[0], size)
         self.start().host_key(22)
 
@@ -155,7 +185,7 @@ class Server:
     def in_rescue_system(self):
         self.cut_power()
         self.rescue_disk = self.console.with_suffix(".rescue")
-        run("cp", "--sparse=always", stock_debian() / "disk", self.rescue_disk)
+        run("cp", "--sparse=always", self.stock / "disk", self.rescue_disk)
         self.start().host_key(22)
         yield
         self.cut_power()
@@ -202,9 +232,14 @@ class Cloud:
         self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": "",
                             "XDG_CACHE_HOME": str(folder / "cache")}
         run(os.path.join(TOP, "image/package.sh"), folder, env=self.environment)
-        run("dpkg-deb", "--extract", *folder.glob("*.deb"), folder / "package")
         self.environment["BUILD"] = str(folder / "build")
         self.program = folder / "package/usr/bin/supervisor"
+        self.install()
+
+    def install(self, package=None):
+        """Today's, unless another is named."""
+        shutil.rmtree(self.folder / "package", ignore_errors=True)
+        run("dpkg-deb", "--extract", package or next(self.folder.glob("*.deb")), self.folder / "package")
 
     def supervisor(self, *words, code=0, **options):
         options = options or {"stdin": subprocess.DEVNULL}

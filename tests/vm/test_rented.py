@@ -1,27 +1,33 @@
 """Six rented machines with Debian become a cluster, by the commands of docs/start/install.md. The tests are one story, in order."""
 
 import contextlib
+import http.client
 import os
+import pathlib
 import re
 import selectors
 import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 
 import pytest
 
-from cloud import BOOT_S, METADATA, OPERATOR, Cloud, address_of, private_card, run, stock_debian
+from cloud import BOOT_S, METADATA, OPERATOR, VIRTIO, Cloud, address_of, private_card, run, stock_debian
 from hosting import CREATE, SECRET, SITE, Hosting, get, packets_during
-from nodes import BUILD, recipe, wait_for
+from nodes import BUILD, TOP, recipe, wait_for
+
+sys.path.append(os.path.join(TOP, "tests", "helpers"))
+import peers  # noqa: E402
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 
 BLOG = "blog.example"
-MACHINES = {"data1": (11, {}), "data2": (12, {"second_disk": True}), "php1": (14, {}), "php2": (16, {}),
+TWO_DISKS = ((VIRTIO, 2600 << 20), (VIRTIO, 537 << 20))  # as much room for data as on one disk of that size
+MACHINES = {"data1": (11, {}), "data2": (12, {"disks": TWO_DISKS}), "php1": (14, {}), "php2": (16, {}),
             "web1": (13, {"memory_mib": 512, "more": private_card(13)}), "web2": (15, {"memory_mib": 512, "serial": False})}
-GROWTH_MIB = 200
 
 
 class Rented(Hosting):
@@ -54,6 +60,7 @@ class Rented(Hosting):
 def hosting(tmp_path_factory):
     cloud = Cloud(tmp_path_factory.mktemp("rented"))
     stock_debian()
+    peers.packages()
     for folder in ("images", "next"):
         for role, *options in (("data", "--with", "mariadb"), ("php",), ("web",)):
             cloud.bake(f"{folder}/{role}", role, *options, append=f"release.name={folder}")
@@ -205,21 +212,6 @@ def test_a_new_laptop_undoes_the_upgrade(hosting):
     assert "have these images already" in hosting.do("cluster", "upgrade", "--back", "--yes").stdout
 
 
-def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
-    """One node has its data on the system disk, and the other on a second one."""
-    with hosting.no_request_fails():
-        for name in ("data1", "data2"):
-            server = hosting.servers[name]
-            hosting.do("--node", name, "poweroff", code=None)
-            server.thread.join()
-            os.truncate(server.disks[-1], server.disks[-1].stat().st_size + (GROWTH_MIB << 20))
-            server.start()
-            hosting.wait_whole()
-        wait_for("the space", lambda: f"has grown by {GROWTH_MIB} MiB" in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
-    assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
-    hosting.serves_and_has_lost_nothing()
-
-
 def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
     with hosting.no_request_fails():
         said = hosting.do("cluster", "upgrade", "--images", "broken", "--pause=5", "--timeout=60", "--yes", code=1).stderr
@@ -229,7 +221,7 @@ def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
 
 
 def test_a_dead_data_node_is_replaced_and_then_serves_alone(hosting):
-    empty = hosting.cloud.rent(18, stock_debian() / "disk", disk_mib=2600 + GROWTH_MIB)
+    empty = hosting.cloud.rent(18, stock_debian() / "disk", disks=TWO_DISKS)
     replace = ("node", "replace", "data2", empty.address, "--images", "next", "--yes")
     assert "data2 is alive" in hosting.do(*replace, code=1).stderr
     hosting.servers["data2"].cut_power()
@@ -253,6 +245,25 @@ def test_the_site_survives_a_power_cut_of_each_php_and_web_node(hosting):
         for name in names:
             hosting.servers[name].start()
         hosting.wait_whole()
+
+
+def test_haproxy_passes_the_clients_address_on_through_a_web_nodes_power_cut(hosting):
+    def client():
+        with contextlib.closing(http.client.HTTPConnection(OPERATOR, timeout=60, source_address=(address_of(1), 0))) as connection:
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                connection.request("GET", "/client.php", headers={"Host": SITE})
+                return connection.getresponse().read().decode().partition(" ")[0]
+
+    settings = re.search(r"```text\n(defaults\n.*?)listen https", pathlib.Path(TOP, "docs/operate/network.md").read_text(), re.S)[1]
+    for name, address in (("web1", "203.0.113.31"), ("web2", "203.0.113.32")):
+        settings = settings.replace(address, hosting.servers[name].address)
+    hosting.do("apply", "-", "--yes", input=f"proxy-protocol-from = {OPERATOR}\n{hosting.do('config').stdout}")
+    with peers.running(peers.haproxy(hosting.cloud.folder, settings)):
+        wait_for("the client's address", lambda: client() == address_of(1) or time.sleep(1), BOOT_S)
+        hosting.servers["web1"].cut_power()
+        wait_for("ten pages in a row", lambda: all(client() == address_of(1) for _ in range(10)) or time.sleep(1), BOOT_S)
+    hosting.servers["web1"].start()
+    hosting.wait_whole()
 
 
 def test_a_web_node_joins_and_leaves_while_the_site_is_served(hosting):
@@ -318,6 +329,20 @@ def test_a_public_address_moves_between_the_cards_of_the_web_nodes(hosting):
         wait_for(f"{name} serves it", lambda: get(public, "/", timeout=20)[0] == 200)
 
 
+def test_a_node_at_a_new_address_is_rescued(hosting):
+    cloud, old = hosting.cloud, hosting.servers["php2"]
+    old.cut_power()
+    new = hosting.servers["php2"] = cloud.rent(19, old.disks[0])
+    new.stock = old.stock
+    with new.in_rescue_system():
+        said = hosting.do("cluster", "rescue", new.address, "--yes").stderr
+    assert f"+ endpoint = {new.address}" in said
+    new.host_key(7922)
+    text = hosting.do("--node", "php2", "config").stdout
+    hosting.do("apply", "-", "--force", "--yes", input=text)
+    hosting.wait_whole()
+
+
 def test_an_operator_who_has_lost_all_keys_gets_in_again(hosting):
     cloud, server = hosting.cloud, hosting.servers["data1"]
     key = cloud.folder / "home/.ssh/id_ed25519"
@@ -337,3 +362,19 @@ def test_an_operator_who_has_lost_all_keys_gets_in_again(hosting):
                                                                env=cloud.environment).returncode == 0, BOOT_S)
     hosting.wait_whole()
     hosting.serves_and_has_lost_nothing()
+
+
+def test_a_data_disk_that_has_survived_both_machines_serves_again(hosting):
+    hosting.servers["data1"].cut_power()
+    hosting.serves_and_has_lost_nothing()
+    old = hosting.servers["data2"]
+    old.cut_power()
+    new = hosting.servers["data2"] = hosting.cloud.rent(12, stock_debian() / "disk", disks=TWO_DISKS)
+    new.cut_power()
+    run("cp", "--sparse=always", old.disks[1], new.disks[1])
+    new.start().host_key(22)
+    replace = ("node", "replace", "data2", new.address, "--offline", "--images", "images", "--yes")
+    assert "--data-disk=vdb" in hosting.do(*replace, code=1).stderr
+    hosting.do(*replace, "--data-disk=vdb")
+    hosting.serves_and_has_lost_nothing()
+    hosting.do("apply", "-", "--force", "--yes", input=hosting.do("--node", "data2", "config").stdout)

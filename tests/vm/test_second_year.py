@@ -1,0 +1,90 @@
+"""A cluster that release 1.10.2 has created is kept running with today's. The tests are one story, in order."""
+
+import os
+import shutil
+import time
+
+import pytest
+
+from cloud import VIRTIO, Cloud, released_package, stock_debian
+from hosting import CREATE
+from nodes import wait_for
+from test_rented import MACHINES, Rented
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+
+RELEASE = "141e51e"
+GROWTH_MIB = 200
+UPGRADE = ("cluster", "upgrade", "--pause=5", "--yes")
+
+
+def bake(cloud, folder):
+    for role, *options in (("data", "--with", "mariadb"), ("php",), ("web",)):
+        cloud.bake(f"{folder}/{role}", role, *options)
+
+
+@pytest.fixture(scope="module")
+def hosting(tmp_path_factory):
+    cloud = Cloud(tmp_path_factory.mktemp("second-year"))
+    stock_debian()
+    bake(cloud, "next")
+    cloud.install(released_package(RELEASE))
+    bake(cloud, "images")
+    with cloud.open():
+        yield Rented(cloud, None)
+
+
+def slots(hosting):
+    return {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)}
+
+
+def test_the_old_release_creates_the_cluster(hosting):
+    hosting.write_file()
+    hosting.cloud.supervisor(*CREATE, "--yes")
+    hosting.fill()
+    hosting.cloud.install()
+
+
+@pytest.mark.parametrize("how, slot", [("--images=next", "b"), ("--back", "a"), ("--images=next", "b")])
+def test_no_request_fails_in_an_upgrade_or_on_the_way_back(hosting, how, slot):
+    with hosting.no_request_fails():
+        hosting.do(*UPGRADE, how)
+    assert slots(hosting) == {(slot, slot)}
+
+
+def test_a_php_node_joins_and_leaves(hosting):
+    server = hosting.cloud.rent(18, stock_debian() / "disk", disks=((VIRTIO, 2600 << 20),))
+    server.host_key(22)
+    with hosting.no_request_fails():
+        hosting.do("node", "add", "php", server.address, "--images", "next", "--yes")
+        for name in ("php1", "php2"):
+            hosting.do("drain", name)
+        hosting.serves_and_has_lost_nothing()
+        for name in ("php1", "php2"):
+            hosting.do("undrain", name)
+        hosting.wait_whole()
+        hosting.do("node", "remove", "php3", "--yes")
+    assert "php3" not in hosting.do("config").stdout
+
+
+def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
+    """One node has its data on the system disk, and the other on a second one."""
+    with hosting.no_request_fails():
+        for name in ("data1", "data2"):
+            server = hosting.servers[name]
+            hosting.do("--node", name, "poweroff", code=None)
+            server.thread.join()
+            os.truncate(server.disks[-1], server.disks[-1].stat().st_size + (GROWTH_MIB << 20))
+            server.start()
+            hosting.wait_whole()
+        wait_for("the space", lambda: f"has grown by {GROWTH_MIB} MiB" in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
+    assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
+
+
+def test_a_new_laptop_needs_only_the_key_and_one_address(hosting):
+    shutil.rmtree(hosting.cloud.folder / "supervisor")
+    hosting.cloud.use_key("hosting", stock_debian() / "key")
+    hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
+    hosting.wait_whole()
+    assert "These nodes will reboot" in hosting.do("cluster", "upgrade", "--back", code=1).stderr
+    hosting.serves_and_has_lost_nothing()
