@@ -60,7 +60,8 @@ static int replace(int disk, const char *path)
 
 	if (file_read(&arena, path, &file) != 0)
 		fatalx("cannot read %s", path);
-	return !current_parse(&arena, path, file.text) || !stored_replace(disk, "cluster.conf", file.text);
+	return !current_parse(&arena, path, file.text) ||
+	       !stored_replace(disk, "cluster.conf", file.text);
 }
 
 int rescue_worker(int argc, char **argv)

@@ -149,7 +149,8 @@ bool stored_replace(int disk, const char *name, const char *text)
 	struct stored *old = stored_new();
 	const bool done = stored_read(disk, old) &&
 			  !tar_each(old->archive, old->used + TAR_END_BYTES, keep_other, &new) &&
-			  (!text || stored_add(new.others, &new.file)) && stored_write(disk, new.others);
+			  (!text || stored_add(new.others, &new.file)) &&
+			  stored_write(disk, new.others);
 
 	stored_free(old);
 	stored_free(new.others);
