@@ -101,11 +101,13 @@ static void migrate(long steps)
 
 static void grow(long unused)
 {
-	const int64_t added =
-		filesystem_grow(open("/dev/vda", O_RDWR | O_DIRECT), open("/data", O_RDONLY));
+	const int device = open("/dev/vda", O_RDWR | O_DIRECT), folder = open("/data", O_RDONLY);
+	const int64_t added = filesystem_grow(device, folder);
 	(void)unused;
 
 	need(added >= 0, "grow");
+	close(folder);
+	close(device);
 	printf("grow %lld\n", (long long)(added >> 20));
 }
 
