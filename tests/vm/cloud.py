@@ -139,10 +139,10 @@ class Server:
         words = ["qemu-system-x86_64", "-nodefaults", "-display", "none", *accelerator.words(), "-m", self.memory_mib, *self.more,
                  "-qmp", f"unix:{self.console.with_suffix('.qmp')},server=on,wait=off",
                  "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
-                 "-device", f"virtio-net-pci,netdev=net,mac={self.mac},romfile="]
+                 "-device", f"virtio-net-pci,netdev=net,mac={self.mac},romfile=" + ",bootindex=1" * (not self.boots_its_disk)]
         words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
         words += [] if self.number % 2 else ["-bios", "/usr/share/ovmf/OVMF.fd"]
-        words += [] if self.boots_its_disk else ["-boot", "order=d"]
+        words += [] if self.boots_its_disk else ["-boot", "strict=on"]
         words += ["-device", "virtio-scsi-pci"] * any(device.startswith("scsi") for device in self.devices.values())
         for index, disk in enumerate(filter(None, [self.rescue_disk, *self.disks])):
             words += ["-drive", f"if=none,id=disk{index},file={disk},format=raw,cache=unsafe,discard=unmap",

@@ -1,7 +1,6 @@
 /* Worker `@tunnel`: sets the tunnel up, follows the cluster file, and probes each peer (paths.h). */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <net/if.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,12 +156,17 @@ static void ask_gossip(struct tunnel *tunnel)
 			   hear_member, tunnel);
 }
 
-/* `cards` has ended, and so cannot keep an alarm raised. */
+/* `cards` has ended, and so cannot keep an alarm raised. This process is in the tunnel's network
+ * namespace, but /sys shows the node's. */
 static void report_missing_card(const struct worker_context *context, char *alarm, size_t bytes)
 {
-	for (size_t i = 0; i < network_node(context->cluster, context->self)->cards.count; i++)
-		if (if_nametoindex(card_name(i)) == 0 && errno == ENODEV)
+	char path[32];
+
+	for (size_t i = 0; i < network_node(context->cluster, context->self)->cards.count; i++) {
+		snprintf(path, sizeof(path), "/sys/class/net/%s", card_name(i));
+		if (access(path, F_OK) < 0 && errno == ENOENT)
 			snprintf(alarm, bytes, "card: %s: " CARD_MISSING, card_name(i));
+	}
 }
 
 static void end_round(struct tunnel *tunnel)
