@@ -24,7 +24,7 @@ def missing(lines: Iterable[str], settings: dict[str, str]) -> list[str]:
 
 
 def top_lines(lines: list[str]) -> list[str]:
-    return [*lines, *missing(lines, OF_CLUSTER | OF_SITES)]
+    return [*lines, *missing(lines, OF_CLUSTER | OF_SITES | {"updates": "none"})]  # the demo contacts nobody
 
 
 def site_lines(lines: tuple[str, ...]) -> list[str]:
