@@ -6,6 +6,7 @@ one's keys on its system disk.
 
 import contextlib
 import pathlib
+import re
 import time
 
 import cluster_file
@@ -42,8 +43,9 @@ def require_offline(transport: Transport, nodes: list[Node], dead: Node) -> None
 
 def agreed_file(transport: Transport, nodes: list[Node], dead: Node) -> str:
     """Any one node may be compromised. An interrupted run has given the new machine to some."""
-    texts = [transport.call(node, ["config"]) for node in nodes]
-    if len({tuple(cluster_file.settings(cluster_file.replace_keys(text, dead.name, cluster_file.OF_MACHINE, ""))) for text in texts}) != 1:
+    texts = [re.sub(r"\A#: version .*\n", "", transport.call(node, ["config"])) for node in nodes]
+    # As text: this client and the program may split a hostile file into different lines.
+    if len({cluster_file.replace_keys(text, dead.name, cluster_file.OF_MACHINE, "") for text in texts}) != 1:
         raise ClientError("the nodes have different cluster files: compare them with `--node all config`")
     return texts[0]
 

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from cloud import VIRTIO, Cloud, released_package, stock_debian
+from cloud import Cloud, released_package, stock_debian
 from hosting import CREATE
 from nodes import wait_for
 from test_rented import MACHINES, Rented
@@ -53,7 +53,7 @@ def test_no_request_fails_in_an_upgrade_or_on_the_way_back(hosting, how, slot):
 
 
 def test_a_php_node_joins_and_leaves(hosting):
-    server = hosting.cloud.rent(18, stock_debian() / "disk", disks=((VIRTIO, 2600 << 20),))
+    server = hosting.cloud.rent(18, stock_debian() / "disk")
     server.host_key(22)
     with hosting.no_request_fails():
         hosting.do("node", "add", "php", server.address, "--images", "next", "--yes")
