@@ -12,6 +12,10 @@ void log_also(void (*listener)(const char *text))
 {
 	(void)listener;
 }
+void log_copy_to(int fd)
+{
+	(void)fd;
+}
 void log_info(const char *fmt, ...)
 {
 	(void)fmt;
