@@ -40,7 +40,7 @@ def data_node(name, *changes):
 
 def test_why_a_disk_is_not_used_is_told_where_people_look_first(tmp_path):
     """`exited with 1`, and the rest in a log that they had to know of."""
-    with data_node("drbd", ("requires = network module@drbd\n", ""), ("/sys/module/drbd", str(tmp_path))) as node:
+    with data_node("drbd", ("requires = network module@drbd data-partition\n", ""), ("/sys/module/drbd", str(tmp_path))) as node:
         wait_for("the reason", lambda: "exited with 1: find disk serial:data: this machine has none" in
                  node.ctl("why").stdout.splitlines()[0])
         assert "drbdsetup" not in node.ctl("why").stdout.splitlines()[0]

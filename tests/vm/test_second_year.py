@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from cloud import Cloud, released_package, stock_debian
+from cloud import BOOT_S, Cloud, released_package, run, stock_debian
 from hosting import CREATE
 from nodes import wait_for
 from test_rented import MACHINES, Rented
@@ -67,16 +67,30 @@ def test_a_php_node_joins_and_leaves(hosting):
     assert "php3" not in hosting.do("config").stdout
 
 
+def boot_and_tear_the_partition_table(server):
+    """As if the power had failed between the new entries and their header."""
+    with open(server.disks[0], "r+b") as disk:
+        header, entries = disk.read(1024), disk.read(1024)
+        server.start()
+        wait_for("the new entries", lambda: os.pread(disk.fileno(), 1024, 1024) != entries, BOOT_S)
+        server.cut_power()
+        os.pwrite(disk.fileno(), header, 0)
+
+
 def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
-    """One node has its data on the system disk, and the other on a second one."""
+    """data1 has its data on the system disk, and loses power while it grows. data2 has a second disk."""
     with hosting.no_request_fails():
         for name in ("data1", "data2"):
             server = hosting.servers[name]
+            server.tell_qemu("block_resize", device=f"disk{len(server.disks) - 1}", size=server.disks[-1].stat().st_size + (GROWTH_MIB << 20))
+            wait_for("the alarm", lambda: "not-grown: its disk" in hosting.do("--node", name, "why", code=None).stdout or time.sleep(10))
             hosting.do("--node", name, "poweroff", code=None)
             server.thread.join()
-            os.truncate(server.disks[-1], server.disks[-1].stat().st_size + (GROWTH_MIB << 20))
+            if name == "data1":
+                boot_and_tear_the_partition_table(server)
             server.start()
             hosting.wait_whole()
+            assert "corrupt" not in run("sh", "-c", f"/usr/sbin/sfdisk --verify {server.disks[-1]} 2>&1")
         wait_for("the space", lambda: f"has grown by {GROWTH_MIB} MiB" in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
     assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
 

@@ -14,10 +14,12 @@
 #include "services/storage/drbd/data_judge.h"
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/drbd/feature.h"
+#include "services/storage/drbd/partition.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
-#define LOOK_MS 2000
+#define LOOK_MS	   2000
+#define SIZE_LOOKS 30 /* between two looks at the size of the disk */
 
 struct patient {
 	const char *directory, *peer;
@@ -90,7 +92,9 @@ int data_health_worker(int argc, char **argv)
 	worker_load_only(&context, NULL);
 	patient.directory = argv[1];
 	patient.peer = context.peer ? context.peer->name : "no other node";
-	for (;;) {
+	for (unsigned looks = 0;; looks++) {
+		if (looks % SIZE_LOOKS == 0)
+			patient.view.can_grow = data_partition_can_grow(context.self->disk);
 		read_disks(&patient.view);
 		const bool mounted = read_mount(&patient.view, patient.directory);
 		tell(&patient);

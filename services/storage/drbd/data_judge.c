@@ -68,7 +68,9 @@ enum data_trouble data_health_judge(const struct data_view *view, enum data_trou
 		return was_short ? before : DATA_WELL;
 	if (is_short(view, &full, before == DATA_FULL))
 		return DATA_FULL;
-	return is_short(view, &nearly_full, was_short) ? DATA_NEARLY_FULL : DATA_WELL;
+	if (is_short(view, &nearly_full, was_short))
+		return DATA_NEARLY_FULL;
+	return view->can_grow ? DATA_NOT_GROWN : DATA_WELL;
 }
 
 bool data_health_is_better_elsewhere(enum data_trouble trouble)
@@ -100,6 +102,11 @@ const char *data_health_text(enum data_trouble trouble, const struct data_view *
 	case DATA_PEER_DETACHED:
 		snprintf(text, DATA_HEALTH_TEXT_BYTES,
 			 "only-copy: the disk of %s is not used any more. Replace it there", peer);
+		break;
+	case DATA_NOT_GROWN:
+		snprintf(text, DATA_HEALTH_TEXT_BYTES,
+			 "not-grown: its disk has unused space. Reboot it, then see `supervisor "
+			 "log data-partition`");
 		break;
 	case DATA_FULL:
 	case DATA_NEARLY_FULL:

@@ -21,11 +21,13 @@ enum data_trouble {
 	DATA_PEER_DETACHED, /* the other's: this is the only copy */
 	DATA_FULL,
 	DATA_NEARLY_FULL,
+	DATA_NOT_GROWN,
 };
 
 struct data_view {
 	char disk[24], peer_disk[24]; /* as DRBD says: "UpToDate", "Diskless", …; "" not known */
 	bool read_only;
+	bool can_grow;			/* the data partition */
 	uint64_t free_bytes, all_bytes; /* all 0: not known */
 };
 

@@ -13,7 +13,6 @@
 
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/fence_local.h"
-#include "services/storage/drbd/partition.h"
 #include "services/storage/drbd/sizes.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
@@ -208,8 +207,6 @@ static int up(void)
 	if (disks_path(context.self->disk, disk, sizeof(disk)) < 0)
 		return 1;
 	if (make_lock_directories() < 0 || install_helper() < 0 || down() < 0)
-		return 1;
-	if (strcmp(context.self->disk, DRBD_OWN_PARTITION) == 0 && !drbd_extend_partition(disk))
 		return 1;
 	if (drbd_prepare_disk(disk) < 0 || make_resource() < 0)
 		return 1;

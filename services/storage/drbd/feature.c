@@ -24,6 +24,7 @@ static const struct verb verbs[] = {
 
 static const struct worker workers[] = {
 	{"data-health", data_health_worker},
+	{"data-partition", data_partition_worker},
 	{"disk-verify", disk_verify_worker},
 	{"drbd", drbd_worker},
 	{"fence", fence_worker},

@@ -7,6 +7,7 @@
 extern const struct feature drbd_feature;
 
 int data_health_worker(int argc, char **argv);
+int data_partition_worker(int argc, char **argv);
 int disk_verify_worker(int argc, char **argv);
 int drbd_worker(int argc, char **argv);
 int fence_worker(int argc, char **argv);
