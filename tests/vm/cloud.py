@@ -252,6 +252,16 @@ class Cloud:
         self.supervisor("image", "--disk", f"--profile={role}", "--out", out, "--append", self.accelerator.cmdline(append), *options)
         return self.folder / out
 
+    def let_the_client_bake(self):
+        """Call this before open(). Only the image builder leaves the namespace, for Debian's archive. RELEASE makes its images differ."""
+        self.outside = open("/proc/thread-self/ns/net")
+        script = self.folder / "package/usr/lib/supervisor/image/installed"
+        real = script.rename(script.with_name("installed.real"))
+        script.write_text(f'#!/bin/sh\nexec nsenter --net=/proc/{os.getpid()}/fd/{self.outside.fileno()} {real} "$@" '
+                          f'${{RELEASE:+"--append={self.accelerator.cmdline("release.name=$RELEASE")}"}}\n')
+        script.chmod(0o755)
+        return self.folder / "cache/supervisor-images/hosting"
+
     def use_key(self, cluster, key):
         folder = self.folder / "supervisor/clusters" / cluster
         folder.mkdir(parents=True, exist_ok=True)

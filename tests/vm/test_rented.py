@@ -61,13 +61,11 @@ def hosting(tmp_path_factory):
     cloud = Cloud(tmp_path_factory.mktemp("rented"))
     stock_debian()
     peers.packages()
-    for folder in ("images", "next"):
-        for role, *options in (("data", "--with", "mariadb"), ("php",), ("web",)):
-            cloud.bake(f"{folder}/{role}", role, *options, append=f"release.name={folder}")
     (cloud.folder / "empty").touch()
     cloud.bake("broken/web", "web", "--add", "empty:/usr/sbin/lighttpd")
     for role in ("data", "php"):
         (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
+    (cloud.folder / "next").symlink_to(cloud.let_the_client_bake())
     wordpress = recipe.application.share_of(recipe.application.place("wordpress"), BUILD, print)
     with cloud.open():
         yield Rented(cloud, wordpress)
@@ -75,7 +73,9 @@ def hosting(tmp_path_factory):
 
 def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(hosting):
     hosting.write_file(php=("php1", "web1"), web=("php2", "web2"))
-    assert "MiB of memory, expected 1024 or more for the role php" in hosting.cloud.supervisor(*CREATE, "--yes", code=1).stderr
+    hosting.cloud.environment["RELEASE"] = "first"
+    assert "MiB of memory, expected 1024 or more for the role php" in hosting.cloud.supervisor(*CREATE[:3], "--yes", code=1).stderr
+    run("cp", "-rL", "next", "images", cwd=hosting.cloud.folder)  # the command has built them
     hosting.write_file()
     plan = hosting.cloud.supervisor(*CREATE, code=1).stderr
     print(plan)
@@ -112,7 +112,7 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(first.pid, signal.SIGKILL)
-    said = cloud.supervisor(*CREATE, "--yes").stdout
+    said = cloud.supervisor(*CREATE[:3], "--yes").stdout
     assert f"is running at http://{hosting.servers['web1'].address}/" in said
     hosting.ipv6 = re.findall(r"\[(2001:.*?)\]", said)
     assert "exists already" in cloud.supervisor(*CREATE, "--yes", code=1).stderr
@@ -190,15 +190,17 @@ def test_a_data_node_that_pauses_for_two_seconds_or_has_a_throttled_disk_is_not_
 
 
 def test_an_upgrade_fails_no_request(hosting):
-    cloud, upgrade = hosting.cloud, ("cluster", "upgrade", "--images", "next", "--pause=5", "--yes")
+    cloud, upgrade = hosting.cloud, ("cluster", "upgrade", "--pause=5", "--yes")
     lock = [cloud.program, "-H", "hosting", "--node", "data2", "machine", "lock"]
     with subprocess.Popen(lock, env=cloud.environment, stdout=subprocess.PIPE) as other:
         assert other.stdout.readline() == b"locked\n"
-        said = hosting.do(*upgrade, code=1).stderr
+        said = hosting.do(*upgrade, "--images", "images", code=1).stderr
         other.terminate()
     assert "data2: another upgrade is running" in said
+    cloud.environment["RELEASE"] = "next"
     with hosting.no_request_fails():
         print(hosting.do(*upgrade).stderr)
+    assert "--with=restic" in hosting.facts("data1")["image_options"]
     assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("b", "b")}
 
 
