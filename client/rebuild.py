@@ -8,6 +8,7 @@ import subprocess
 from urllib.parse import quote
 
 import cluster_file
+import defaults
 import one_node
 import routing
 import waiting
@@ -71,8 +72,7 @@ class Rebuild:
         given = [cluster_file.pair(line)[0] for line in order.top.splitlines()]
         order.top = cluster_file.without(order.top, ["backup"]) + cluster_file.without(self.top, ["backup", *given])
         order.top += f"backup = {self.repository}\n"
-        if not cluster_file.values(order.top, "php-version"):
-            order.top += "php-version = 8.2\n"  # what a file without the key means
+        order.top += defaults.missing(order.top, {"php-version": "8.2", "private-networks": "open"})  # what a file without the keys means
         order.site = next(iter(self.sites))
         order.sites = "".join(cluster_file.without(section, ["address", "seed", "suspended"]).rstrip()
                               + f"\naddress = nfs-{'ab'[number % 2]}\nsuspended = empty\n\n" for number, section in enumerate(self.sites.values()))

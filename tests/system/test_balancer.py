@@ -3,7 +3,6 @@
 import contextlib
 import http.client
 import json
-import os
 import pathlib
 import re
 import socket
@@ -16,11 +15,11 @@ import pytest
 
 from front import NODES, Front, sites
 from outside import whole_log
-from supervised import BINARY, TOP, Supervised, wait_for
+from supervised import BINARY, TOP, wait_for
 from test_create import EXAMPLE, client, planned  # noqa: F401
+from test_firewall import connects, inside_php_node
 from test_https import Inside, authority, change_cluster, needs_authority, secure_site, serial, trusted_authority
 from test_network import Namespace
-from test_sandbox import ENTER, NOTHING
 from test_transfer import Customers, needs_ssh
 from test_web_server import TELL, pytestmark  # noqa: F401
 
@@ -172,12 +171,8 @@ def test_sftp_knows_the_client_and_silent_connections_hold_up_nobody(tmp_path):
 
 
 def test_the_firewall_admits_only_the_balancer_and_keeps_sites_away(client):  # noqa: F811
-    node = Supervised({"module@": NOTHING}, "firewall", namespace=True, extra=["--node=php1"],
-                      files={"cluster.conf": planned(client, EXAMPLE + "proxy-protocol-from = 192.0.2.0/29\n")})
-    os.mkdir(node.path("stage"))
-    node.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, node.path("stage")]
-    with node, contextlib.closing(Namespace()) as outside, Inside(f"/proc/{node.main_pid()}/ns/net"), socket.create_server(("", 7080)) as server:
-        wait_for("the rules", lambda: b"7080" in subprocess.check_output(["nft", "list", "ruleset"]))
+    text = planned(client, EXAMPLE + "proxy-protocol-from = 192.0.2.0/29\n")
+    with contextlib.closing(Namespace()) as outside, inside_php_node(text), socket.create_server(("", 7080)) as server:
         for words in (f"link add v0 up type veth peer v1 netns {outside.holder.pid}", "addr add 192.0.2.100/24 dev v0"):
             subprocess.run(["ip", *words.split()], check=True)
         for words in ("link set v1 up", "addr add 192.0.2.1/24 dev v1", "addr add 192.0.2.9/24 dev v1"):
@@ -190,7 +185,7 @@ def test_the_firewall_admits_only_the_balancer_and_keeps_sites_away(client):  # 
                 accepted, (address, _) = server.accept()
                 accepted.close()
         assert address == "192.0.2.1"
-        assert [subprocess.run(["bash", "-c", ": </dev/tcp/192.0.2.100/7080"], user=user, check=False).returncode for user in (1001, 0)] == [1, 0]
+        assert connects(0, "192.0.2.100", 7080) and not connects(1001, "192.0.2.100", 7080)
 
 
 def test_an_alarm_says_that_all_clients_have_one_address():

@@ -139,8 +139,11 @@ static const struct key top_keys[] = {
 	 "addresses or networks that the firewall admits to `operator-port`", REPEATS,
 	 .at = AT(operator_from), .each = value_network4},
 	{"sites-may-reach", "none",
-	 "link-local, metadata or cluster addresses that the firewall opens to all sites", REPEATS,
-	 .at = AT(sites_may_reach), .each = value_network4, .none = "none"},
+	 "private, link-local, metadata or cluster addresses that the firewall opens to all sites",
+	 REPEATS, .at = AT(sites_may_reach), .each = value_network4, .none = "none"},
+	{"private-networks", "`open`",
+	 "`closed`: the firewall keeps sites from private IPv4 addresses", 0, KIND_EITHER,
+	 .at = AT(closes_private), .words = "open closed"},
 	{0},
 };
 
@@ -191,11 +194,13 @@ static void resolve(struct parser *parser)
 						  parser->entry_line[SECTION_NODE][i],
 						  "found an endpoint or a card with IPv6, expected "
 						  "network = wireguard too");
-		if (settings->operator_from.count || settings->sites_may_reach.count)
+		if (settings->operator_from.count || settings->sites_may_reach.count ||
+		    settings->closes_private)
 			config_report_add(
 				parser->report, parser->file, 0,
-				"found operator-from or sites-may-reach, expected network = "
-				"wireguard too: a plain network has no firewall");
+				"found operator-from, sites-may-reach or private-networks, "
+				"expected network = wireguard too: a plain network has no "
+				"firewall");
 		return;
 	}
 	if (cluster->gateway.s_addr)
@@ -295,6 +300,20 @@ static bool read_endpoints(struct expansion *e)
 	return true;
 }
 
+/* Where a site's own name may lead. */
+static bool read_web_addresses(struct expansion *e)
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < e->cluster->address_count; i++) {
+		const struct cluster_address *one = &e->cluster->address[i];
+		if (network_is_public(e->cluster, one))
+			good = variable_add(
+				e, arena_printf(e->arena, "%s", inet_ntoa(one->address.address)));
+	}
+	return good && read_endpoints(e);
+}
+
 static bool read_network(struct expansion *e)
 {
 	const struct ipv4_prefix *own = &e->self->address;
@@ -341,6 +360,9 @@ static const struct variable variables[] = {
 	{"firewall.public-ports", OF_NODE, FORM_LIST, .read = read_public_ports},
 	{"firewall.operator-from", OF_CLUSTER, FORM_LIST, .read = read_operator_from},
 	{"firewall.site-users", OF_NODE, FORM_LIST, .read = read_site_users},
+	{"firewall.web-addresses", OF_CLUSTER, FORM_LIST, .read = read_web_addresses},
+	{"firewall.private", OF_CLUSTER, FORM_MAYBE, .at = AT(closes_private),
+	 .text = "10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16"},
 	{"firewall.sites-may-reach", OF_CLUSTER, FORM_WORDS, .at = AT(sites_may_reach)},
 	{0},
 };

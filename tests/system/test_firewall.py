@@ -1,0 +1,44 @@
+"""Nodes keep a provider's private card, so a hacked site could reach servers that trust that network."""
+
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from supervised import Supervised, wait_for
+from test_create import EXAMPLE, client, planned  # noqa: F401
+from test_https import Inside
+from test_sandbox import ENTER, NOTHING
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+
+
+@contextlib.contextmanager
+def inside_php_node(text):
+    """In a network namespace without a way out."""
+    node = Supervised({"module@": NOTHING}, "firewall", namespace=True, extra=["--node=php1"], files={"cluster.conf": text})
+    os.mkdir(node.path("stage"))
+    node.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, node.path("stage")]
+    with node, Inside(f"/proc/{node.main_pid()}/ns/net"):
+        wait_for("the rules", lambda: b"chain sites" in subprocess.check_output(["nft", "list", "ruleset"]))
+        yield
+
+
+def connects(user, address, port):
+    return subprocess.run(["bash", "-c", f": </dev/tcp/{address}/{port}"], user=user, check=False).returncode == 0
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_a_site_of_a_new_cluster_reaches_only_the_private_addresses_that_it_needs(client, is_new):  # noqa: F811
+    text = planned(client, EXAMPLE + "web-address = 10.9.0.80\nnameserver = 10.9.0.53\nsites-may-reach = 10.9.0.7\n")
+    needed = {("10.9.0.80", 80), ("10.9.0.53", 53), ("10.9.0.7", 6379), ("192.0.2.1", 6379), ("127.0.0.1", 6379)}
+    targets = needed | {("10.9.0.80", 6379), ("10.9.0.53", 80), ("100.64.0.1", 80), ("172.31.0.1", 80), ("192.168.0.1", 6379)}
+    with inside_php_node(text if is_new else text.replace("private-networks = closed", "")), contextlib.ExitStack() as stack:
+        for address, port in targets:
+            subprocess.run(["ip", "address", "replace", address, "dev", "lo"], check=True)
+            stack.enter_context(socket.create_server((address, port)))
+        assert all(connects(0, *target) for target in targets)
+        assert {target for target in targets if connects(1001, *target)} == (needed if is_new else targets)
