@@ -23,7 +23,7 @@ from baking.cpio import Tree, archive
 from baking.debs import Debs, package_list
 from baking.image import Image
 from baking.kmod import Modules
-from baking.tools import Tools
+from baking.tools import BINUTILS, Tools
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(HERE)
@@ -35,7 +35,6 @@ KERNEL_PARTS = ["--exclude=*/drivers/gpu", "--exclude=*/drivers/media", "--exclu
                 "--exclude=*/drivers/input/*/*", "--exclude=*/drivers/hwmon", "--exclude=*/kernel/sound"]  # fmt: skip
 
 # Dependencies that are needed, though they are not in Debian's section libs.
-BINUTILS = ("binutils", "libbinutils", "libctf", "libsframe")
 KERNEL_BUILD = ("linux-image-", "linux-headers-", "linux-kbuild-", "linux-source-", "gcc-", "cpp-", *BINUTILS)
 
 COMMAND_LINE = [

@@ -144,7 +144,7 @@ run_tidy() { # FILE
 check_tidy() {
 	local tidy_headers
 	local -a tidy_flags files
-	read -ra tidy_flags <<<"-std=gnu11 -D_GNU_SOURCE -I. -I$BUILD/static $(pkg-config --cflags slirp)"
+	read -ra tidy_flags <<<"-std=gnu11 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(pkg-config --cflags slirp)"
 	tidy_headers="(^|/)($(new_files '*.h' | paste -sd '|'))\$"
 	mapfile -t files < <(new_files '*.c')
 	mkdir -p "$BUILD/tidy"

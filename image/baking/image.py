@@ -6,7 +6,7 @@ import posixpath
 import stat
 from typing import Iterator, Sequence
 
-from . import IMAGE, BakeError, elf, foreign, mariadb, sbom
+from . import IMAGE, BakeError, apache, elf, foreign, mariadb, sbom
 from .archive import RELEASE
 from .cpio import Tree
 from .debs import Debs
@@ -160,6 +160,13 @@ class Image:
                 self.joined(path, destination, where)
             case ["mariadb-upgrade", destination]:
                 self.tree.file(destination, mariadb.upgrade_statements(self.debs.cache, self.debs))
+            case ["apache-module", _, *_]:
+                for name in words[1:]:
+                    path = f"/usr/lib/apache2/modules/mod_{name}.so"
+                    if name == "site":
+                        self.tree.file(path, apache.module(self.debs))
+                    else:
+                        self.program(path, where)
             case ["php"]:
                 self.has_php = True
             case ["locale", _, *_]:
@@ -174,5 +181,5 @@ class Image:
                 self.tree.link(path, target)
             case _:
                 raise BakeError(f"{where}: expected module, debian, program, file, tree, join, locale, mariadb-upgrade, php, packed, memory, "
-                                f"directory or link, found: {' '.join(words)}")
+                                f"apache-module, directory or link, found: {' '.join(words)}")
         return []

@@ -13,6 +13,7 @@ from . import elf
 from .command import run
 from .debs import Debs
 
+BINUTILS = ("binutils", "libbinutils", "libctf", "libsframe")  # needed, though they are not in Debian's section libs
 # The compiler finds its other parts by argv[0].
 WRAPPER = """#!/bin/sh
 here=$(readlink -f "$0")

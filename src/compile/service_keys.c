@@ -54,8 +54,9 @@ static bool set_listen(struct service_reader *reader, const struct place *place,
 {
 	(void)field;
 	struct service_def *def = &reader->draft->def;
-	/* "tcp" alone, or with several: what a list in the second word has become. */
-	if (words->count == 1 && strcmp(words->word[0], "tcp") != 0)
+	/* "tcp" or "unix" alone, or with several: what a list in the second word has become. */
+	if (words->count == 1 && strcmp(words->word[0], "tcp") != 0 &&
+	    strcmp(words->word[0], "unix") != 0)
 		return place_expected(place, words->word[0],
 				      "tcp ADDRESS:PORT, udp ADDRESS:PORT or unix PATH");
 	for (size_t i = 1; i < words->count; i++) {

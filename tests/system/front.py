@@ -22,7 +22,8 @@ from unpacked import PHP_VERSION
 CLONE_NEWNET = 0x40000000
 NODES = test_web_server.CLUSTER.partition("[share")[0]
 ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes")
-SERVICES = "log lighttpd wake php-cgi@%{shares} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} cron@%{shares.cron} command@%{shares}"
+SERVICES = ("log lighttpd wake php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} "
+            "cron@%{shares.cron} command@%{shares}")
 
 
 def sites(**keys):
@@ -100,7 +101,7 @@ class Front(test_web_server.Site):
         return self.stack.__exit__(*error)
 
     def print_logs(self):
-        for name in ("nginx", "lighttpd", "wake", "page-cache", "php-cgi@a.example"):
+        for name in ("nginx", "lighttpd", "wake", "page-cache", "php-cgi@a.example", "apache@a.example"):
             print(name, self.supervised.ctl("log", name, "-n", "8").stdout)
 
 

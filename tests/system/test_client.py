@@ -290,13 +290,13 @@ def test_a_node_knows_what_production_lacks_and_one_command_adds_the_new_setting
     def lacks():
         return json.loads(cluster.run("site", "list", "--json").stdout)["lacks"]
 
-    assert lacks() == ["backups (key backup)", "a second admin (key operator-key)", "messages (key notify)"]
+    assert lacks() == ["backups (key backup)", "closed folders (key htaccess-deny)", "a second admin (key operator-key)", "messages (key notify)"]
     more = f"operator-key = admin {cluster.public('stranger')}\nnotify = http://{OWN_ADDRESS}/\nidle-stop = never\n"
     cluster.run("apply", "-", "--yes", feed=more + cluster.config())
-    assert lacks() == ["backups (key backup)"]
     assert "--yes applies it" in cluster.run("cluster", "defaults", code=1).stderr
     assert "+ unknown-hosts = refuse" in cluster.run("cluster", "defaults", "--yes").stdout
     assert "nothing is different" in cluster.run("cluster", "defaults").stdout
+    assert lacks() == ["backups (key backup)"]
 
 
 def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):

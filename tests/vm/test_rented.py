@@ -120,11 +120,19 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
 
 
 def test_wordpress_is_added(hosting):
-    hosting.do("site", "add", BLOG, "database=yes", "root=/wordpress", "balance=sticky", "php=max_execution_time=600", "--yes")
+    hosting.do("site", "add", BLOG, "database=yes", "root=/wordpress", "htaccess=yes", "php=max_execution_time=600", "--yes")
     wait_for("the site's folder", lambda: hosting.page("/", BLOG)[0] in (403, 404) or time.sleep(2), BOOT_S)
     hosting.do("fill", BLOG, hosting.wordpress.folder)
     recipe.application.install(hosting.wordpress.installer, 80, BLOG, SECRET, hosting.servers["web1"].address)
     hosting.shows_the_blog()
+
+
+@pytest.mark.parametrize("site, root", [(BLOG, "wordpress"), (SITE, ".")])
+def test_a_folder_is_closed_when_a_plugin_writes_its_htaccess(hosting, site, root):
+    """The blog has Apache."""
+    for code, status in (("mkdir('paid'); touch('paid/a.zip');", 200), ("file_put_contents('paid/.htaccess', 'deny from all');", 403)):
+        hosting.do("run", site, "--", "php", "-r", f"chdir('{root}'); {code}")
+        wait_for(f"status {status}", lambda: hosting.page("/paid/a.zip", site)[0] == status or time.sleep(1))
 
 
 def test_the_provider_sees_no_file_content_and_no_sql(hosting):
@@ -244,6 +252,7 @@ def test_the_site_survives_a_power_cut_of_each_php_and_web_node(hosting):
         for name in names:
             hosting.servers[name].cut_power()
         hosting.serves_and_has_lost_nothing()
+        hosting.shows_the_blog()
         for name in names:
             hosting.servers[name].start()
         hosting.wait_whole()

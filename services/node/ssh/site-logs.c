@@ -78,15 +78,16 @@ static int by_time(const void *a, const void *b)
 
 static void serve(int client, bool of_all, char **argv)
 {
+	static const char *const services[] = {"apache", "php-cgi", "cron"};
 	static struct log log;
 	char site[NAME_BYTES + 1] = "", path[PATH_MAX];
 
 	alarm(CLIENT_S);
 	if (socket_receive_all(client, site, NAME_BYTES) != 1 || !is_name(site))
 		return;
-	for (int i = 0; !of_all && i < 4; i++) {
-		snprintf(path, sizeof(path), "%s/%s@%s.log%s", argv[1], i / 2 ? "cron" : "php-cgi",
-			 site, i % 2 ? "" : ".1");
+	for (size_t i = 0; !of_all && i < 2 * sizeof(services) / sizeof(*services); i++) {
+		snprintf(path, sizeof(path), "%s/%s@%s.log%s", argv[1], services[i / 2], site,
+			 i % 2 ? "" : ".1");
 		add_lines(&log, fopen(path, "re"));
 	}
 	for (char **address = argv + 3; of_all && *address; address++) {

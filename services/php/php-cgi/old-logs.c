@@ -30,7 +30,7 @@ static bool cut_ending(char *name, const char *ending)
 static bool is_of_removed_site(const struct cluster *cluster, const char *file)
 {
 	static const char *const services[] = {"php-cgi@", "cron@",	 "command@", "transfer@",
-					       "warm-up@", "keep-warm@", "share@"};
+					       "warm-up@", "keep-warm@", "share@",   "apache@"};
 	char name[NAME_MAX + 1];
 
 	snprintf(name, sizeof(name), "%s", file);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/workers.h"
 #include "src/clusterfile/variables.h"
@@ -77,24 +78,38 @@ static bool read_post_kib(struct expansion *e)
 	return variable_add_number(e, php_post_bytes(e->site) / 1024);
 }
 
+static bool has_fpm(const struct cluster_share *site)
+{
+	return site_can_rest(site) || site_has_apache(site);
+}
+
 static bool read_seccomp(struct expansion *e)
 {
-	return variable_add(e,
-			    arena_printf(e->arena, "@php%s%s", site_can_rest(e->site) ? "-fpm" : "",
-					 php_site(e->site)->programs.count > 0 ? "-exec" : ""));
+	return variable_add(e, arena_printf(e->arena, "@php%s%s", has_fpm(e->site) ? "-fpm" : "",
+					    php_site(e->site)->programs.count > 0 ? "-exec" : ""));
+}
+
+/* With kill(2), unless that would reach another site. */
+static bool read_command_seccomp(struct expansion *e)
+{
+	size_t alike = 0;
+
+	for (size_t i = 0; i < e->cluster->share_count; i++)
+		alike += e->cluster->share[i].user == e->site->user;
+	return variable_add(e, alike == 1 ? "@php-fpm-exec" : "@php-exec");
 }
 
 static bool read_server(struct expansion *e)
 {
-	return variable_add(e, arena_printf(e->arena,
-					    site_can_rest(e->site) ? "/usr/sbin/php-fpm%s"
-								   : "/usr/bin/php-cgi%s",
-					    php_version_of(e->cluster, e->site)->number));
+	return variable_add(
+		e, arena_printf(e->arena,
+				has_fpm(e->site) ? "/usr/sbin/php-fpm%s" : "/usr/bin/php-cgi%s",
+				php_version_of(e->cluster, e->site)->number));
 }
 
 static bool read_fpm(struct expansion *e)
 {
-	return !site_can_rest(e->site) || variable_add(e, "fpm");
+	return !has_fpm(e->site) || variable_add(e, "fpm");
 }
 
 static bool read_rests(struct expansion *e)
@@ -105,7 +120,7 @@ static bool read_rests(struct expansion *e)
 /* After it, a worker finishes its request. */
 static bool read_stop_signal(struct expansion *e)
 {
-	return variable_add(e, site_can_rest(e->site) ? "QUIT" : "TERM");
+	return variable_add(e, has_fpm(e->site) ? "QUIT" : "TERM");
 }
 
 /* The least and the most idle workers. php-fpm does not start if they exceed its limit. */
@@ -142,6 +157,7 @@ const struct variable php_variables[] = {
 	{"shares.warm-up", OF_CLUSTER, FORM_LIST, .read = read_sites_with_warm_up},
 	{"share.programs", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, programs)},
 	{"share.seccomp", OF_SITE, FORM_VALUE, .read = read_seccomp},
+	{"share.command-seccomp", OF_SITE, FORM_VALUE, .read = read_command_seccomp},
 	{"share.php-server", OF_SITE, FORM_VALUE, .read = read_server},
 	{"share.php-stop-signal", OF_SITE, FORM_VALUE, .read = read_stop_signal},
 	{"share.fpm", OF_SITE, FORM_LIST, .read = read_fpm},

@@ -81,7 +81,7 @@ static void note_htaccess(struct walk *walk, int fd, const struct stat *st, int 
 			   "it says for cluster.conf");
 	if (((off_t)size != st->st_size || htaccess_denies(text, size)) &&
 	    walk->denials++ < DENIALS_NAMED)
-		note(walk, "%s denies access, and has no effect here", walk->path);
+		note(walk, "%s denies access, and may have no effect here", walk->path);
 }
 
 static void note_user_ini(const struct walk *walk, int fd)
@@ -134,7 +134,7 @@ static int inspect_entry(struct walk *walk, int fd, const char *name, int depth)
 		return tree_remove(fd, name);
 	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return -1;
-	if (strcmp(name, ".htaccess") == 0 && !S_ISDIR(st.st_mode))
+	if (strcmp(name, ".htaccess") == 0 && !S_ISDIR(st.st_mode) && !walk->inspection->has_apache)
 		note_htaccess(walk, fd, &st, depth);
 	if (depth == 0 && strcmp(name, ".user.ini") == 0)
 		note_user_ini(walk, fd);
@@ -174,8 +174,8 @@ int inspect_tree(int fd, struct inspection *inspection)
 		note(&walk, "%lu more were left out", walk.left_out - LEFT_OUT_NAMED);
 	if (walk.denials > 0)
 		note(&walk,
-		     "%lu .htaccess files deny access: what they guard is public until "
-		     "cluster.conf guards it. `supervisor import DIRECTORY` helps",
+		     "%lu .htaccess files deny access: what they guard may be public until "
+		     "the site has `htaccess = yes`",
 		     walk.denials);
 	if (walk.private > 0)
 		note(&walk,

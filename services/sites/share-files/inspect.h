@@ -5,10 +5,13 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 
+#include <stdbool.h>
+
 #include "src/base/tree.h"
 
 struct inspection {
 	const char *site;
+	bool has_apache;
 	/* A message for the operator. It may contain any byte of the archive. */
 	void (*note)(void *owner, const char *text);
 	void *owner;

@@ -18,6 +18,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/php/apache/feature.h"
 #include "services/storage/quota/feature.h"
 #include "services/storage/quota/table.h"
 #include "services/sites/share-files/complete.h"
@@ -377,7 +378,10 @@ static void pass_note(void *upload, const char *text)
 /* The directory that was filled is open to the web server, whatever mode "." had in the archive. */
 static int inspect(struct upload *u, int stage_fd, int into_fd)
 {
-	u->inspection = (struct inspection){.site = u->share->name, .note = pass_note, .owner = u};
+	u->inspection = (struct inspection){.site = u->share->name,
+					    .has_apache = site_has_apache(u->share),
+					    .note = pass_note,
+					    .owner = u};
 	if (fchmod(into_fd, 0755) == 0 && inspect_tree(stage_fd, &u->inspection) == 0)
 		return 0;
 	if (errno != ELOOP)

@@ -269,6 +269,10 @@ const struct key web_top_keys[] = {
 	 "implies `front-proxy`)",
 	 0, KIND_EITHER, .at = AT(refuses_unknown_hosts), .words = "first-site refuse",
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"htaccess-deny", "`no`",
+	 "`yes`: a `.htaccess` that denies everything closes its folder, also without `htaccess`",
+	 0, KIND_BOOL, .at = AT(obeys_denials),
+	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"trusted-proxy", "none",
 	 "addresses or networks of proxies whose X-Forwarded-For and X-Forwarded-Proto headers are "
 	 "trusted",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "services/web/lighttpd/feature.h"
+#include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "src/syntax/values.h"
 
@@ -72,6 +73,10 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	put_rule(out, "root", web_site(site)->root);
 	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
+	if (site_has_apache(site))
+		put_rule(out, "apache", "");
+	else if (top->obeys_denials)
+		put_rule(out, "denials", "");
 	if (site->suspended)
 		put_rule(out, "suspended", "");
 	if (web_site(site)->dashboard)

@@ -1,0 +1,45 @@
+/* mod_site: services/php/apache/README.md. All memory is in Apache's pools. */
+#ifndef SUPERVISOR_IMAGE_APACHE_SITE_H
+#define SUPERVISOR_IMAGE_APACHE_SITE_H
+
+#include <stdbool.h>
+
+#include <httpd.h> /* the others need it first */
+
+#include <apr_strings.h>
+#include <http_config.h>
+#include <http_connection.h>
+#include <http_core.h>
+#include <http_log.h>
+#include <http_protocol.h>
+#include <http_request.h>
+
+/* A connection has one request. */
+struct call {
+	conn_rec *connection;
+	apr_table_t *params;
+	apr_bucket_brigade *received; /* the records up to the body */
+	unsigned id;
+	bool depends_on_client;
+};
+
+extern const char *site_directory, *site_php_socket;
+
+struct call *call_of(const conn_rec *connection);
+/* "" if there is none. */
+const char *call_param(const conn_rec *connection, const char *name);
+
+bool fastcgi_read_params(struct call *call);
+/* Apache then reads and writes HTTP. */
+void fastcgi_translate(struct call *call);
+/* Copies both ways between the client and PHP, until one of them ends. */
+void fastcgi_pass_through(struct call *call);
+
+bool php_is_off(const request_rec *r);
+void php_export_values(request_rec *r);
+
+void fastcgi_register(void);
+void guard_register(void);
+void caching_register(void);
+
+#endif

@@ -1,0 +1,30 @@
+"""Compiles image/apache with the compiler and the headers of the images' Debian release."""
+
+import hashlib
+import pathlib
+import tempfile
+
+from . import IMAGE
+from .command import run
+from .debs import Debs, package_list
+from .tools import BINUTILS, Tools
+
+SOURCE = pathlib.Path(IMAGE, "apache")
+FLAGS = ("-shared -fPIC -O2 -s -std=gnu11 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection -Wl,-z,relro,-z,now "
+         "-fno-use-linker-plugin -Wall -Wextra -Wconversion -Wno-unused-parameter -nostdlib "
+         "-isystem=/usr/include/apache2 -isystem=/usr/include/apr-1.0")
+
+
+def module(debs: Debs) -> bytes:
+    packages = package_list(pathlib.Path(IMAGE, "packages"))["image-apache-tools"]
+    tools = Tools(debs.cache, debs.other("apache-tools", packages, keep=("cpp-", *BINUTILS)))
+    files = sorted(SOURCE.glob("*.[ch]"))
+    digest = hashlib.sha256(b"".join([FLAGS.encode(), *(file.read_bytes() for file in files)])).hexdigest()[:12]
+    done = pathlib.Path(tools.root, f"mod_site-{digest}.so")
+    if not done.exists():
+        with tempfile.TemporaryDirectory(dir=tools.root) as scratch:
+            run([tools.path("/usr/bin/x86_64-linux-gnu-gcc-14"), f"--sysroot={tools.root}", *FLAGS.split(), "-o", f"{scratch}/module",
+                 *(file.name for file in files if file.suffix == ".c"), tools.path("/usr/lib/x86_64-linux-gnu/libc.so.6")],
+                cwd=SOURCE, env={"PATH": f"{tools.root}/usr/bin:/usr/bin:/bin"})
+            pathlib.Path(scratch, "module").rename(done)
+    return done.read_bytes()
