@@ -73,6 +73,14 @@ def test_a_command_ends_with_its_client(site, client):
     wait_for("its end", lambda: not is_locked())
 
 
+def test_no_descendant_outlives_its_command(site):
+    """A busy one ran for ever."""
+    done = site.in_network(*as_owner(site), input="""<?php flock($file = fopen('left', 'c'), LOCK_EX);
+        if (pcntl_fork()) exit(7);
+        array_map('fclose', [STDOUT, STDERR]); pcntl_fork(); pcntl_fork(); sleep(9999);""")
+    assert done.returncode == 7 and site.in_network("flock", "-n", "/srv/b.example/left", "true").returncode == 0
+
+
 def test_commands_have_the_sandbox_of_scheduled_tasks():
     def sandbox(name):
         text = pathlib.Path(TOP, f"services/php/php-cgi/{name}@.service").read_text().replace("cron-mail-", "command@")

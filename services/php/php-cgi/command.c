@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "services/php/php-cgi/feature.h"
+#include "services/php/php-cgi/orphans.h"
 #include "services/php/php-cgi/task_ini.h"
 #include "services/node/ssh/command.h"
 #include "services/node/ssh/handover.h"
@@ -32,8 +33,8 @@ static int wait_for_end(pid_t pid, int connection, const struct handover *client
 	struct pollfd left[] = {{.fd = connection}, {.fd = client->standard[2]}};
 	int status = 0;
 
-	while (waitpid(pid, &status, WNOHANG) == 0)
-		if (poll(left, 2, LOOK_MS) > 0)
+	for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) != pid && ended >= 0;)
+		if (poll(left, 2, ended ? 0 : LOOK_MS) > 0)
 			return 128 + SIGKILL; /* PHP is tied to this process */
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
@@ -88,9 +89,11 @@ static int serve(void *php, int fd, size_t others)
 
 	if (!handover_receive(fd, &client))
 		return 1;
+	orphans_adopt();
 	const int code = client.forced[0]	 ? refuse(&client, "this key may only fetch files")
 			 : others >= CLIENTS_MAX ? refuse(&client, "too many commands at once")
 						 : run(php, fd, &client);
+	orphans_kill();
 	log_info("%s: ended with exit code %d", client.address, code);
 	return !socket_send_all(fd, &(uint8_t){(uint8_t)code}, 1);
 }
