@@ -137,7 +137,7 @@ def parts(done):
 def test_what_no_key_does_is_named(tmp_path, rule, why):
     done = import_rules(tmp_path, rule)
     lines, left = parts(done)
-    assert (done.returncode, lines) == (0, "") and why in left and "/.htaccess:" in left, done.stdout
+    assert (done.returncode, lines) == (1, "") and why in left and "/.htaccess:" in left and "htaccess = yes" in done.stderr, done.stdout
 
 
 @pytest.mark.parametrize("rule, why", [
@@ -169,7 +169,7 @@ def test_a_denial_that_is_lost_is_a_failure(tmp_path, rule, why):
 def test_what_is_nearly_the_same_has_a_line_and_a_note(tmp_path, rule, line, why):
     done = import_rules(tmp_path, rule)
     lines, left = parts(done)
-    assert (done.returncode, lines) == (0, line + "\n") and why in left, done.stdout
+    assert (done.returncode, lines) == (int(bool(left)), line + "\n") and why in left, done.stdout
 
 
 def test_of_two_settings_the_one_counts_that_apache_takes(tmp_path):

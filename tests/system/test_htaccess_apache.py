@@ -216,7 +216,8 @@ def test_what_is_translated_without_a_note_is_the_same(both, name):
 
 @pytest.mark.parametrize("name", NOTED)
 def test_what_differs_has_a_note(both, name):
-    assert both.imported[name]["left"] and (both.leaks(name), both.imported[name]["code"]) == ({}, 0)
+    assert both.imported[name]["left"] and (both.leaks(name), both.imported[name]["code"]) == ({}, 1)
+    assert "NOT ENFORCED" not in " ".join(both.imported[name]["left"])
 
 
 @pytest.mark.parametrize("name", LOST)
@@ -227,5 +228,5 @@ def test_a_lost_denial_makes_the_import_fail(both, name):
 
 @pytest.mark.parametrize("name", [name for name in CASES if name.startswith("seed")])
 def test_no_mix_of_rules_loses_a_denial_in_silence(both, name):
-    assert both.imported[name]["code"] == 1 or not both.leaks(name), (CASES[name], both.imported[name])
+    assert "NOT ENFORCED" in " ".join(both.imported[name]["left"]) or not both.leaks(name), (CASES[name], both.imported[name])
     assert both.imported[name]["left"] or not both.differences(name), (CASES[name], both.imported[name])

@@ -175,7 +175,10 @@ int cmd_import(int argc, char **argv)
 		print(text, &site.notes);
 	if (good && site.lost > 0)
 		log_warnx("these lines serve requests that Apache refuses: see NOT ENFORCED");
+	const bool inexact = is_site && (site.notes.count > 0 || site.lost > 0);
+	if (good && inexact)
+		log_warnx("the translation is not exact: give the site `htaccess = yes` instead");
 	free(text);
 	arena_free(&arena);
-	return good && site.lost == 0 ? EXIT_FINE : EXIT_NO;
+	return good && !inexact ? EXIT_FINE : EXIT_NO;
 }
