@@ -26,6 +26,7 @@
 #include "services/operation/updates/feature.h"
 #include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/php/shell/feature.h"
 #include "services/php/wake/feature.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/import/feature.h"
@@ -44,47 +45,15 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,
-	&names_feature,
-	&clock_feature,
-	&agent_feature,
-	&check_feature,
-	&address_feature,
-	&drbd_feature,
-	&dlm_feature,
-	&ocfs2_feature,
-	&nfsd_feature,
-	&changes_feature,
-	&share_feature,
-	&share_files_feature,
-	&quota_feature,
-	&settings_feature,
-	&site_feature,
-	&backup_feature,
-	&database_feature,
-	&mail_feature,
-	&php_cgi_feature,
-	&apache_feature,
-	&wake_feature,
-	&lighttpd_feature,
-	&nginx_feature,
-	&page_cache_feature,
-	&backends_feature,
-	&certificates_feature,
-	&https_feature,
-	&ssh_feature,
-	&operator_feature,
-	&machine_feature,
-	&network_feature,
-	&hetzner_feature,
-	&balancer_feature,
-	&monitor_feature,
-	&notify_feature,
-	&dashboard_feature,
-	&syslog_feature,
-	&updates_feature,
-	&import_feature,
-	&vm_feature,
-	&kernel_feature,
-	NULL,
+	&node_feature,	      &names_feature,	   &clock_feature,    &agent_feature,
+	&check_feature,	      &address_feature,	   &drbd_feature,     &dlm_feature,
+	&ocfs2_feature,	      &nfsd_feature,	   &changes_feature,  &share_feature,
+	&share_files_feature, &quota_feature,	   &settings_feature, &site_feature,
+	&backup_feature,      &database_feature,   &mail_feature,     &php_cgi_feature,
+	&apache_feature,      &shell_feature,	   &wake_feature,     &lighttpd_feature,
+	&nginx_feature,	      &page_cache_feature, &backends_feature, &certificates_feature,
+	&https_feature,	      &ssh_feature,	   &operator_feature, &machine_feature,
+	&network_feature,     &hetzner_feature,	   &balancer_feature, &monitor_feature,
+	&notify_feature,      &dashboard_feature,  &syslog_feature,   &updates_feature,
+	&import_feature,      &vm_feature,	   &kernel_feature,   NULL,
 };

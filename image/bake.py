@@ -72,7 +72,7 @@ def step(text):
 
 
 def known_roles():
-    return sorted(name for name in os.listdir(os.path.join(HERE, "roles")) if name not in ("README.md", "common") and "+" not in name)
+    return sorted(name for name in os.listdir(os.path.join(HERE, "roles")) if name != "common" and not {"+", "."} & set(name))
 
 
 def known_parts(role):
@@ -251,6 +251,8 @@ def bake(options):
         names = [name for file in files for name in image.role(file)]
         if image.has_php:
             php.add_all(image, options.php)
+            with image.part("shell"):  # last: no other program may need a library in it
+                image.role("php.shell")
         elif options.php:
             raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel
@@ -270,7 +272,7 @@ def bake(options):
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
     program = image.tree.read("/init")
     for source, _, destination in additions:
-        image.host_files(source, destination)
+        image.add(source, destination)
 
     step(f"{role}: initrd ({options.compress})")
     initrd, memory_mib = initrd_of(image, modules, COMPRESSORS[options.compress], cache)

@@ -126,6 +126,13 @@ class Image:
         else:
             raise BakeError(f"{source}: neither a file, a directory nor a link: cannot be put into an image")
 
+    def add(self, source: str, destination: str) -> None:
+        """An operator's files. They are in no part, which a sandbox might hide."""
+        before = dict(self.tree.nodes)
+        self.host_files(source, destination)
+        for paths in self.parts.values():
+            paths -= {path for path in paths if self.tree.nodes[path] is not before[path]}
+
     def role(self, name: str) -> list[str]:
         """Carries out one file of image/roles. Returns the names of the kernel modules that it wants."""
         modules = []

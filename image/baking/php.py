@@ -16,6 +16,9 @@ from .debs import Debs, package_list
 from .image import LIBRARIES, Image
 
 USUAL_PRIORITY = "20"
+OF_SITE = "/usr/lib/php/site/php"  # the sandbox of a site with a shell replaces this link
+USUAL_PATHS = ["/usr/bin/php", "/usr/local/bin/php", *(path.format(version) for version in (74, *range(80, 86))
+               for path in ("/usr/local/bin/ea-php{}", "/opt/cpanel/ea-php{}/root/usr/bin/php"))]
 # The sandbox of the pages refuses these, or they are for a terminal.
 LEFT_OUT = ("ffi", "readline", "shmop", "sysvmsg", "sysvsem", "sysvshm")
 
@@ -81,8 +84,11 @@ def add(image: Image, version: Version, more: Sequence[str] = ()) -> None:
         for program in ("php", "php-cgi"):
             image.program(f"/usr/bin/{program}{number}", where)
             image.tree.link(f"/usr/lib/php/{number}/bin/{program}", f"/usr/bin/{program}{number}")  # first in a site's PATH
-            if version.default:
-                image.tree.link(f"/usr/bin/{program}", program + number)
+        if version.default:
+            image.tree.link("/usr/bin/php-cgi", f"php-cgi{number}")
+            image.tree.link(OF_SITE, f"../../../bin/php{number}")
+            for path in USUAL_PATHS:
+                image.tree.link(path, os.path.relpath(OF_SITE, os.path.dirname(path)))
         image.program(f"/usr/sbin/php-fpm{number}", where)
         image.whole_tree(f"{LIBRARIES}/gconv", (), where)  # the character sets of iconv
         before = set(image.used)

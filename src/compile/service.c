@@ -193,6 +193,11 @@ static void check_listen(const struct service_reader *reader)
 static void check_sandbox(const struct service_reader *reader)
 {
 	const struct service_def *def = &reader->draft->def;
+	for (size_t i = 0; i < def->links.count; i++)
+		if (!strchr(def->links.word[i], '=') ||
+		    !paths_cover(&def->hidden, def->links.word[i]))
+			wrong(reader, "links",
+			      "expected PATH=TARGET, with PATH in a hidden directory");
 	if (def->all_capabilities && def->has_user && def->uid != 0)
 		wrong(reader, "capabilities",
 		      "found all together with a user, expected it for root only");

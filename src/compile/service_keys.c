@@ -551,6 +551,8 @@ const struct key service_keys[] = {
 	{"hidden", "none",
 	 "paths that appear empty, except for `writable` directories directly inside them",
 	 OPTIONAL(OPTIONAL_HIDDEN), .at = DEF(hidden), .each = value_path},
+	{"links", "none", "symbolic links as `PATH=TARGET`, in `hidden` directories",
+	 .at = DEF(links), .each = value_path},
 	{"private-keyring", "`yes optional`", "`yes`: a private session keyring", 0, KIND_BOOL,
 	 .cage = 1u << CAGE_KEYRING},
 	{"private-ipc", "`no`", "`yes`: private message queues, semaphores and shared memory", 0,

@@ -247,6 +247,7 @@ static const struct codec_layout service = LAYOUT(
 	BOOL(private_network),
 	TEXT_OR_NULL(root),
 	WORDS(hidden),
+	WORDS(links),
 	INLINE(cage, cage),
 	UP_TO(securebits, SECURE_ALL_BITS | SECURE_ALL_LOCKS),
 	BYTES(memory_max_bytes),

@@ -302,6 +302,7 @@ struct service_def {
 	const char *root; /* NULL, "empty" (an empty directory), or a directory to chroot to */
 	/* Covered by an empty read-only mount in the service's own mount namespace. */
 	struct words hidden;
+	struct words links; /* PATH=TARGET, inside the hidden directories */
 	struct cage cage;
 	uint32_t securebits;	   /* SECBIT_… of linux/securebits.h */
 	uint64_t memory_max_bytes; /* 0: none */

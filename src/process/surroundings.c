@@ -67,14 +67,36 @@ static const char *name_in(const char *directory, const char *path)
 	return path[length + 1] && !strchr(path + length + 1, '/') ? path + length + 1 : NULL;
 }
 
-/* Covers a directory with an empty one, in which only its `writable` subdirectories appear. */
-static int hide_directory(const char *path, const struct words *writable)
+/* `link` is PATH=TARGET. Nothing happens unless PATH is below the directory. */
+static int make_link(const char *directory, const char *link)
 {
+	const size_t above = strlen(directory), length = strcspn(link, "=");
+	char path[PATH_MAX];
+
+	if (length <= above || !link[length] || strncmp(link, directory, above) != 0 ||
+	    link[above] != '/')
+		return 0;
+	snprintf(path, sizeof(path), "%.*s", (int)length, link);
+	for (char *slash = path + above; (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		if (mkdir(path, 0) < 0 ? errno != EEXIST : chmod(path, 0555) < 0)
+			return -1;
+	}
+	return symlink(link + length + 1, path);
+}
+
+/* Covers a directory with an empty one, in which only its `links` and `writable` subdirectories appear. */
+static int hide_directory(const char *path, const struct service_def *service)
+{
+	const struct words *writable = &service->cage.writable;
 	const unsigned long flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 
 	/* The working directory stays the covered one. */
 	if (chdir(path) < 0 || mount("hidden", path, "tmpfs", flags, "mode=0555,size=4k") < 0)
 		return -1;
+	for (size_t i = 0; i < service->links.count; i++)
+		if (make_link(path, service->links.word[i]) < 0)
+			return -1;
 	for (size_t i = 0; i < writable->count; i++) {
 		const char *kept = writable->word[i], *name = name_in(path, kept);
 		if (name &&
@@ -87,13 +109,13 @@ static int hide_directory(const char *path, const struct words *writable)
 
 /* A directory becomes empty, a file reads as /dev/null does. What is not there need not be hidden.
  */
-static int hide(const char *path, const struct words *writable)
+static int hide(const char *path, const struct service_def *service)
 {
 	struct stat st;
 	if (stat(path, &st) < 0)
 		return errno == ENOENT ? 0 : -1;
 	if (S_ISDIR(st.st_mode))
-		return hide_directory(path, writable);
+		return hide_directory(path, service);
 	return mount("/dev/null", path, NULL, MS_BIND, NULL);
 }
 
@@ -331,8 +353,7 @@ int surroundings_shape(const struct service_def *service, const char *run_dir,
 	/* Before the root changes: hidden and writable paths are the node's. */
 	for (size_t i = 0; hides && i < service->hidden.count; i++) {
 		failure->index = (uint32_t)i;
-		STEP_OR(OPTIONAL_HIDDEN, STAGE_HIDDEN,
-			hide(service->hidden.word[i], &service->cage.writable));
+		STEP_OR(OPTIONAL_HIDDEN, STAGE_HIDDEN, hide(service->hidden.word[i], service));
 	}
 	failure->index = 0;
 	if (locked && lock_root(service, runtime_dir, failure) < 0)

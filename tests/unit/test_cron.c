@@ -137,12 +137,39 @@ static void what_is_wrong_is_named(void **state)
 	}
 }
 
+static int runs_on(time_t day, const char *text)
+{
+	struct crontab table = {.shell = true};
+	struct cron cron;
+	int runs = 0;
+
+	assert_true(crontab_parse(&arena, &place, &table, "CRON_TZ=Europe/Berlin", &cron));
+	assert_false(cron_was_due(&cron, day, day + 86400));
+	assert_true(crontab_parse(&arena, &place, &table, text, &cron));
+	for (time_t minute = day; minute < day + 86400; minute += 60)
+		runs += cron_was_due(&cron, minute - 60, minute);
+	return runs;
+}
+
+static void a_task_is_neither_skipped_nor_repeated_when_the_clocks_change(void **state)
+{
+	const time_t days[] = {1774742400, 1792886400}; /* 29 March and 25 October 2026 */
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(runs_on(days[i], "30 2 * * sun x"), 1);
+		assert_int_equal(runs_on(days[i], "30 * * * * x"), 24);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(each_field_says_when, forget),
 		cmocka_unit_test_teardown(its_command_is_words, forget),
 		cmocka_unit_test_teardown(what_is_wrong_is_named, forget),
+		cmocka_unit_test_teardown(
+			a_task_is_neither_skipped_nor_repeated_when_the_clocks_change, forget),
 	};
 
 	return cmocka_run_group_tests_name("cron", tests, NULL, NULL);

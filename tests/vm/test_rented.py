@@ -120,7 +120,8 @@ def test_a_creation_that_was_killed_continues_and_serves_a_site(hosting):
 
 
 def test_wordpress_is_added(hosting):
-    hosting.do("site", "add", BLOG, "database=yes", "root=/wordpress", "htaccess=yes", "php=max_execution_time=600", "--yes")
+    hosting.do("site", "add", BLOG, "database=yes", "root=/wordpress", "htaccess=yes", "shell=yes", "old-path=/home2/blog",
+               "php=max_execution_time=600", "--yes")
     wait_for("the site's folder", lambda: hosting.page("/", BLOG)[0] in (403, 404) or time.sleep(2), BOOT_S)
     hosting.do("fill", BLOG, hosting.wordpress.folder)
     recipe.application.install(hosting.wordpress.installer, 80, BLOG, SECRET, hosting.servers["web1"].address)
@@ -133,6 +134,15 @@ def test_a_folder_is_closed_when_a_plugin_writes_its_htaccess(hosting, site, roo
     for code, status in (("mkdir('paid'); touch('paid/a.zip');", 200), ("file_put_contents('paid/.htaccess', 'deny from all');", 403)):
         hosting.do("run", site, "--", "php", "-r", f"chdir('{root}'); {code}")
         wait_for(f"status {status}", lambda: hosting.page("/paid/a.zip", site)[0] == status or time.sleep(1))
+
+
+def test_only_the_site_with_a_shell_has_the_tools(hosting):
+    url = f"--header 'Host: {SITE}' http://{hosting.servers['web1'].address}/client.php"
+    script = ("cd /home2/blog; git init -q x; cd x; echo one >a; git add a; git -c user.name=a -c user.email=a@b commit -qm one; git clone -q . ../y;"
+              f"cat ../y/a; curl -fso /dev/null {url}; wget -qO /dev/null {url}; /opt/cpanel/ea-php81/root/usr/bin/php -r 'echo PHP_MINOR_VERSION;';"
+              "MYSQL_PWD=$DB_PASSWORD mysql -h $DB_HOST -u $DB_USER -Nse 'SELECT 2' $DB_NAME")
+    assert hosting.do("run", BLOG, "--", "sh", "-ec", script).stdout == "one\n42\n"
+    assert hosting.do("run", SITE, "--", "php", "-r", "echo @shell_exec('echo shell'), '.';").stdout == "."
 
 
 def test_the_provider_sees_no_file_content_and_no_sql(hosting):

@@ -29,6 +29,12 @@ static char *next_word(char **line)
 	return word;
 }
 
+bool command_runs(const char *command, const char *program)
+{
+	return strcspn(command, " \t") == strlen(program) &&
+	       strncmp(command, program, strlen(program)) == 0;
+}
+
 size_t command_split(char *line, char *word[COMMAND_WORDS + 1])
 {
 	size_t count = 0;

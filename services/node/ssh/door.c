@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/node/ssh/command.h"
 #include "services/node/ssh/handover.h"
 #include "src/base/log.h"
 #include "src/site/wake.h"
@@ -47,10 +48,20 @@ static int print_keys(const char *user)
 	return 0;
 }
 
-static bool runs(const char *command, const char *program)
+/* Such a site has a line "+SITE". Its service decides again. */
+static bool has_shell(const char *user)
 {
-	return strcspn(command, " \t") == strlen(program) &&
-	       strncmp(command, program, strlen(program)) == 0;
+	char *line = NULL, site[NAME_BYTES], name[NAME_BYTES];
+	FILE *keys = site_of(user, site) ? fopen(DOOR_KEYS, "re") : NULL;
+	size_t room = 0;
+	bool found = false;
+
+	while (keys && !found && getline(&line, &room, keys) > 0)
+		found = sscanf(line, "+%31s", name) == 1 && strcmp(name, site) == 0;
+	free(line);
+	if (keys)
+		fclose(keys);
+	return found;
 }
 
 static int print_logs(const char *user)
@@ -69,7 +80,10 @@ static int print_logs(const char *user)
 
 static int connect_to(const char *user, const char *command)
 {
-	const bool is_php = runs(command, "php") || runs(command, "database");
+	const bool is_transfer =
+		command_runs(command, COMMAND_SFTP) || command_runs(command, "rsync");
+	const bool is_php = command_runs(command, "php") || command_runs(command, "database") ||
+			    (!is_transfer && has_shell(user));
 	char path[sizeof(DOOR_SOCKETS) + NAME_BYTES], site[NAME_BYTES];
 
 	errno = EINVAL;
@@ -86,11 +100,12 @@ int door(int argc, char **argv)
 	log_init(site ? site : DOOR_NAME);
 	if (argc == 3 && strcmp(argv[1], "keys") == 0)
 		return print_keys(argv[2]);
-	if (argc != 3 || strcmp(argv[1], "-c") != 0 || !site || strchr(site, '/')) {
+	if (!site || strchr(site, '/') ||
+	    !(argc == 1 ? has_shell(site) : argc == 3 && strcmp(argv[1], "-c") == 0)) {
 		log_warnx("there is no shell here: only sftp, rsync, php, database and logs");
 		return 1;
 	}
-	const char *command = argv[2];
+	const char *command = argc == 1 ? "" : argv[2];
 	if (strcmp(command, SSH_READ_ONLY) == 0) {
 		right = command;
 		command = getenv("SSH_ORIGINAL_COMMAND");

@@ -13,12 +13,12 @@
 #include "src/cli/options.h"
 #include "src/cli/verbs.h"
 
-/* So that command_split() gives the same word. */
+/* So that command_split() and a shell give the same word. */
 static void put_quoted(FILE *to, const char *word)
 {
 	fputs(" \"", to);
 	for (; *word; word++)
-		fprintf(to, "%s%c", strchr("\"\\", *word) ? "\\" : "", *word);
+		fprintf(to, "%s%c", strchr("\"\\$`", *word) ? "\\" : "", *word);
 	fputc('"', to);
 }
 
@@ -31,8 +31,9 @@ int cmd_run(int argc, char **argv)
 	if (client_options(argc, argv, 2, CLIENT_ARGUMENTS_MAX, &options) < 0)
 		return EXIT_USAGE;
 	const char *site = options.argument[0];
-	if (strchr(site, '/') || strcmp(options.argument[1], "php") != 0)
-		return usage_error(argv[0], "found \"%s %s\", expected a site and php", site,
+	if (strchr(site, '/') ||
+	    (strcmp(options.argument[1], "php") != 0 && strcmp(options.argument[1], "sh") != 0))
+		return usage_error(argv[0], "found \"%s %s\", expected a site and php or sh", site,
 				   options.argument[1]);
 	if (options.json)
 		return usage_error(argv[0], "found --json, but the output is the script's own");
@@ -42,7 +43,7 @@ int cmd_run(int argc, char **argv)
 		log_warn("expected a php node that serves the site %s: %s", site, path);
 		return EXIT_NO;
 	}
-	fputs("php", buffer_begin(&line));
+	fputs(options.argument[1], buffer_begin(&line));
 	for (int i = 2; i < options.arguments; i++)
 		put_quoted(line.stream, options.argument[i]);
 	buffer_end(&line);

@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/orphans.h"
 #include "services/php/php-cgi/task_ini.h"
+#include "services/php/shell/feature.h"
 #include "services/node/ssh/command.h"
 #include "services/node/ssh/handover.h"
 #include "src/base/log.h"
@@ -53,7 +55,33 @@ static pid_t start_database(char **word, size_t count, const struct handover *cl
 	_exit(feature_worker("site-database")->run((int)count, word));
 }
 
-static int run(char *const *php, int connection, struct handover *client)
+/* `kill 0` must not end this service. */
+static int leave_group(const void *unused)
+{
+	(void)unused;
+	return setpgid(0, 0);
+}
+
+/* A login has no command, and no terminal. */
+static int run_shell(int connection, struct handover *client)
+{
+	char *const login[] = {"/bin/sh", "-i", "+m", NULL};
+	char *const command[] = {"/bin/bash", "-c", "--", client->command, NULL};
+
+	log_info("%s: shell %.*s", client->address,
+		 (int)MIN(strcspn(client->command, " \t\n="), 20), client->command);
+	const pid_t pid =
+		subprocess_start(&(struct subprocess){.argv = client->command[0] ? command : login,
+						      .input = client->standard[0],
+						      .output = client->standard[1],
+						      .errors = client->standard[2],
+						      .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK,
+						      .prepare = leave_group});
+	return pid < 0 ? refuse(client, "the site has too many processes")
+		       : wait_for_end(pid, connection, client);
+}
+
+static int run_words(char *const *php, int connection, struct handover *client)
 {
 	static struct arena arena;
 	struct words argument = {0};
@@ -81,6 +109,17 @@ static int run(char *const *php, int connection, struct handover *client)
 					    .flags = SUBPROCESS_TIED | SUBPROCESS_UNBLOCK});
 	return pid < 0 ? refuse(client, "the site has too many processes")
 		       : wait_for_end(pid, connection, client);
+}
+
+static int run(char *const *php, int connection, struct handover *client)
+{
+	const bool is_database = command_runs(client->command, "database");
+
+	if (getenv(SHELL_VARIABLE) && !is_database)
+		return run_shell(connection, client);
+	return is_database || command_runs(client->command, "php")
+		       ? run_words(php, connection, client)
+		       : refuse(client, "other commands need \"shell = yes\"");
 }
 
 static int serve(void *php, int fd, size_t others)

@@ -18,8 +18,10 @@
 
 #include "services/php/php-cgi/crontab.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/php/php-cgi/shell_task.h"
 #include "services/php/php-cgi/task_ini.h"
 #include "services/php/php-cgi/turn.h"
+#include "services/php/shell/feature.h"
 #include "src/base/arena.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -39,15 +41,20 @@ struct task {
 struct site {
 	struct arena arena;
 	struct turn turn;
+	struct crontab table;
 	struct task *task;
 	size_t count;
 	char **php; /* the program and its arguments */
 };
 
-static int prepare_task(const void *directory)
+static int prepare_task(const void *owner)
 {
+	const struct site *site = owner;
+
 	unsetenv("NOTIFY_SOCKET");
-	return chdir(directory);
+	if (site->table.shell)
+		setpgid(0, 0); /* `kill 0` must not end this service */
+	return chdir(site->turn.directory);
 }
 
 static void begin(const struct site *site, struct task *task, time_t now)
@@ -58,10 +65,11 @@ static void begin(const struct site *site, struct task *task, time_t now)
 		return;
 	}
 	task->since = now;
-	task->pid = subprocess_start(&(struct subprocess){.argv = task->argument.word,
-							  .flags = SUBPROCESS_UNBLOCK,
-							  .prepare = prepare_task,
-							  .context = site->turn.directory});
+	const struct subprocess program = {.argv = task->argument.word,
+					   .flags = SUBPROCESS_UNBLOCK,
+					   .prepare = prepare_task,
+					   .context = site};
+	task->pid = site->table.shell ? shell_task_start(&program) : subprocess_start(&program);
 	if (task->pid < 0) {
 		log_warn("%s: fork", task->text);
 		task->pid = 0;
@@ -154,20 +162,29 @@ static int follow(struct site *site, int signals)
 	return 0;
 }
 
-static bool read_task(struct arena *arena, const char *text, char **php, struct task *task)
+static bool read_task(struct site *site, const char *text, struct task *task)
 {
+	struct arena *arena = &site->arena;
 	static struct config_report report;
 	const struct place place = {&report, "arguments", 0, "cron"};
 	const struct words *command = &task->cron.command;
 	bool good = true;
 
 	*task = (struct task){.text = text};
-	if (!cron_parse(arena, &place, text, &task->cron)) {
+	if (!crontab_parse(arena, &place, &site->table, text, &task->cron)) {
 		log_warnx("%s", report.latest);
 		return false;
 	}
+	if (task->cron.zone && access(task->cron.zone, R_OK) < 0) {
+		log_warn("CRON_TZ: %s", task->cron.zone);
+		worker_alarm("cron: a site has an unknown CRON_TZ, and its tasks run by UTC",
+			     false);
+	}
+	if (site->table.shell)
+		return command->count == 0 ||
+		       shell_task_arguments(arena, &site->table, &task->cron, &task->argument);
 	const bool by_php = cron_runs_php(&task->cron);
-	for (; good && by_php && *php; php++)
+	for (char **php = site->php; good && by_php && *php; php++)
 		good = words_add(arena, &task->argument, *php);
 	for (size_t i = by_php; good && i < command->count; i++)
 		good = words_add(arena, &task->argument, command->word[i]);
@@ -182,12 +199,12 @@ static bool read_arguments(struct site *site, int argc, char **argv)
 		tasks++;
 	if (tasks == 0 || 2 + (int)tasks + 1 >= argc || argv[1][0] != '/')
 		return false;
+	site->table.shell = getenv(SHELL_VARIABLE) != NULL;
 	site->php = &argv[2 + tasks + 1];
 	site->turn = (struct turn){.directory = argv[1], .fd = -1};
 	site->task = arena_alloc(&site->arena, tasks * sizeof(*site->task));
 	for (; site->task && site->count < tasks; site->count++)
-		if (!read_task(&site->arena, argv[2 + site->count], site->php,
-			       &site->task[site->count]))
+		if (!read_task(site, argv[2 + site->count], &site->task[site->count]))
 			return false;
 	return site->task;
 }

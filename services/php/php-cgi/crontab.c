@@ -6,7 +6,10 @@
 
 #include "src/base/arena.h"
 
-#define FIELDS 5
+#define FIELDS	  5
+#define ALL_HOURS 0xffffff
+#define BLANKS	  " \t"
+#define ZONE	  "CRON_TZ="
 
 static const char *const month_names[] = {"january",  "february", "march",  "april",	 "may",
 					  "june",     "july",	  "august", "september", "october",
@@ -184,6 +187,54 @@ bool cron_parse(struct arena *arena, const struct place *place, const char *text
 	return check_command(place, out);
 }
 
+static bool take_variable(struct arena *arena, const struct place *place, struct crontab *table,
+			  const char *name, const char *value)
+{
+	const size_t length = strlen(value);
+	const int quoted = length > 1 && strchr("\"'", *value) && value[length - 1] == *value;
+	char *variable = arena_printf(arena, "%.*s=%.*s", (int)strcspn(name, BLANKS "="), name,
+				      (int)length - 2 * quoted, value + quoted);
+
+	if (!variable || !words_add(arena, &table->variables, variable))
+		return place_wrong(place, "out of memory");
+	if (strncmp(variable, ZONE, strlen(ZONE)) != 0)
+		return true;
+	const char *zone = variable + strlen(ZONE);
+	if (!*zone || zone[strspn(zone, ALPHANUMERIC "/_+-")])
+		return place_expected(place, zone, "a time zone, such as Europe/Berlin");
+	table->zone = arena_printf(arena, "/usr/share/zoneinfo/%s", zone);
+	return table->zone || place_wrong(place, "out of memory");
+}
+
+static const char *skip(const char *text, size_t length)
+{
+	return text + length + strspn(text + length, BLANKS);
+}
+
+bool crontab_parse(struct arena *arena, const struct place *place, struct crontab *table,
+		   const char *text, struct cron *out)
+{
+	const char *equals = skip(text, strspn(text, ALPHANUMERIC "_"));
+	const bool is_variable = equals > text && *equals == '=';
+	const size_t schedule = *text == '@' ? 1 : FIELDS;
+
+	*out = (struct cron){.zone = table->zone};
+	if (!table->shell)
+		return is_variable ? place_wrong(place,
+						 "found a variable, expected \"shell = yes\" too")
+				   : cron_parse(arena, place, text, out);
+	if (is_variable)
+		return take_variable(arena, place, table, text, skip(equals, 1));
+	for (size_t length = 0; *text; text = skip(text, length)) {
+		length = strcspn(text, out->command.count < schedule ? BLANKS : "");
+		char *word = arena_strndup(arena, text, length);
+		if (!word || !words_add(arena, &out->command, word))
+			return place_wrong(place, "out of memory");
+	}
+	return take_when(arena, place, &out->command, out) &&
+	       (out->command.count > 0 || place_wrong(place, "found no command, expected one"));
+}
+
 bool cron_is_due(const struct cron *cron, const struct tm *at)
 {
 	const bool day = cron->days >> at->tm_mday & 1, weekday = cron->weekdays >> at->tm_wday & 1;
@@ -201,12 +252,40 @@ bool cron_runs_php(const struct cron *cron)
 	return strncmp(name, CRON_PHP, 3) == 0 && name[3 + strspn(name + 3, "0123456789.")] == '\0';
 }
 
+static long offset_at(const struct cron *cron, time_t time)
+{
+	struct tm local = {0};
+
+	return cron->zone && localtime_r(&time, &local) ? local.tm_gmtoff : 0;
+}
+
+static bool is_due_at(const struct cron *cron, time_t local)
+{
+	return cron_is_due(cron, gmtime_r(&local, &(struct tm){0}));
+}
+
+/* When the clocks change, a task with certain hours is neither skipped nor repeated. */
+static bool is_due_in_zone(const struct cron *cron, time_t minute)
+{
+	const long now = offset_at(cron, minute);
+	const long before = cron->hours == ALL_HOURS ? now : offset_at(cron, minute - 3600);
+
+	if (before == now || offset_at(cron, minute - labs(now - before)) == now)
+		return is_due_at(cron, minute + now);
+	return now > before && (is_due_at(cron, minute + now) || is_due_at(cron, minute + before));
+}
+
 bool cron_was_due(const struct cron *cron, time_t after, time_t until)
 {
-	for (time_t minute = after + 60; minute <= until; minute += 60) {
-		struct tm at;
-		if (cron_is_due(cron, gmtime_r(&minute, &at)))
-			return true;
+	bool due = false;
+
+	if (cron->zone) {
+		setenv("TZ", cron->zone, 1);
+		tzset();
 	}
-	return false;
+	for (time_t minute = after + 60; !due && minute <= until; minute += 60)
+		due = is_due_in_zone(cron, minute);
+	if (cron->zone)
+		unsetenv("TZ");
+	return due;
 }

@@ -14,7 +14,7 @@ static const struct php_site defaults = {
 static const struct verb verbs[] = {
 	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "send a request directly to a php node",
 	 .role = VERB_ADMIN},
-	{"run", cmd_run, "SITE php [ARGUMENT...]", "run PHP in a site's sandbox",
+	{"run", cmd_run, "SITE php|sh [ARGUMENT...]", "run a command in a site's sandbox",
 	 .role = VERB_ADMIN, .node = "php", .service = "turn-away"},
 	{0},
 };

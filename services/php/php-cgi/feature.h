@@ -26,6 +26,7 @@ struct php_site {
 	int *ini_line;		     /* of each, in cluster.conf */
 	struct words warm_up;	     /* pages that a node requests before it is ready */
 	struct words cron;	     /* scheduled tasks, each a line of crontab.h */
+	int *cron_line;		     /* of each, in cluster.conf */
 };
 
 static inline struct php_site *php_site(const struct cluster_share *site)

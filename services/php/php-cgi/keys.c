@@ -7,6 +7,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/php_settings.h"
 #include "services/php/php-cgi/workers.h"
+#include "services/php/shell/feature.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
@@ -103,12 +104,17 @@ static bool is_page(const struct place *place, const char *text)
 	return value_site_path(place, text);
 }
 
+/* It is checked at the end: the key `shell` may follow. */
 static bool set_cron(struct parser *parser, const struct place *place, const char *value)
 {
-	struct cron cron;
+	struct php_site *php = php_site(parser_site(parser));
+	int *lines = arena_grow(parser->arena, php->cron_line, php->cron.count, sizeof(*lines));
 
-	return cron_parse(parser->arena, place, value, &cron) &&
-	       cluster_add_word(parser, place, &php_site(parser_site(parser))->cron, value);
+	if (!lines)
+		return place_wrong(place, "out of memory");
+	php->cron_line = lines;
+	lines[php->cron.count] = place->line;
+	return cluster_add_word(parser, place, &php->cron, value);
 }
 
 #define AT(member) offsetof(struct php_site, member)
@@ -162,16 +168,21 @@ static bool may_run(const struct cluster_share *site, const char *program)
 static void check_tasks_of(struct parser *parser, const struct cluster_share *site, int line)
 {
 	const struct place place = {parser->report, parser->file, line, "cron"};
+	struct crontab table = {.shell = site_has_shell(site)};
 	struct cron cron;
 
 	if (php_site(site)->cron.count > 0 && site->nearest)
 		place_wrong(&place, "found it beside \"nfs = nearest\", expected one file server, "
 				    "whose locks keep a task from running twice");
-	for (size_t i = 0; i < php_site(site)->cron.count; i++)
-		if (cron_parse(parser->arena, &place, php_site(site)->cron.word[i], &cron) &&
-		    !cron_runs_php(&cron) && !may_run(site, cron.command.word[0]))
+	for (size_t i = 0; i < php_site(site)->cron.count; i++) {
+		const struct place own = {parser->report, parser->file,
+					  php_site(site)->cron_line[i], "cron"};
+		if (crontab_parse(parser->arena, &own, &table, php_site(site)->cron.word[i],
+				  &cron) &&
+		    !table.shell && !cron_runs_php(&cron) && !may_run(site, cron.command.word[0]))
 			place_expected(&place, cron.command.word[0],
 				       "php, or a program that the key programs allows");
+	}
 }
 
 /* The version may be set below the settings. */

@@ -1,5 +1,5 @@
 /*
- * Keeps the PHP versions that no site uses out of the node's memory:
+ * Keeps the PHP versions and the shell, if no site uses them, out of the node's memory:
  *
  *   php-versions DIRECTORY
  *
@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "services/php/php-cgi/feature.h"
+#include "services/php/shell/feature.h"
 #include "src/base/log.h"
 #include "src/machine/image.h"
 #include "src/worker/worker.h"
@@ -31,12 +32,12 @@
 
 enum location { FAILED = -1, IN_MEMORY, ON_DISK };
 
-static int open_loop(const struct php_version *version)
+static int open_loop(const char *prefix, const char *name)
 {
 	char path[PATH_MAX];
 	struct stat part;
 
-	snprintf(path, sizeof(path), IMAGE_PARTS "/php%s", version->number);
+	snprintf(path, sizeof(path), IMAGE_PARTS "/%s%s", prefix, name);
 	if (stat(path, &part) < 0)
 		return -1;
 	snprintf(path, sizeof(path), "/dev/loop%u", minor(part.st_dev));
@@ -92,36 +93,48 @@ static enum location move(int loop, const char *directory, enum location wanted)
 	return result < 0 ? FAILED : wanted;
 }
 
-/* Without a cluster, all versions return to memory: the disk can then be unmounted. */
+struct report {
+	char status[256], alarm[160];
+};
+
+static void place(struct report *report, const char *directory, const char *prefix,
+		  const char *name, bool used)
+{
+	const int loop = open_loop(prefix, name);
+	const enum location found =
+		loop < 0 ? FAILED : move(loop, directory, used ? IN_MEMORY : ON_DISK);
+	const char *text = used ? "in use" : "in memory (no room on a cache disk)";
+
+	if (found == ON_DISK)
+		text = "on the cache disk";
+	if (found == FAILED) {
+		text = "failed";
+		snprintf(report->alarm, sizeof(report->alarm),
+			 "cache-disk: cannot move %s%s %s it: %s. Check that disk, and reboot this "
+			 "node",
+			 prefix, name, used ? "from" : "to", strerror(errno));
+		log_warnx("%s", report->alarm);
+	}
+	if (loop >= 0)
+		close(loop);
+	const size_t length = strlen(report->status);
+	snprintf(report->status + length, sizeof(report->status) - length, "%s%s %s",
+		 length ? ", " : "", name, text);
+}
+
+/* Without a cluster, all parts return to memory: the disk can then be unmounted. */
 static void place_versions(const struct cluster *cluster, const char *directory)
 {
 	const struct php_version *version = NULL;
-	char status[256] = "", alarm[160] = "";
+	struct report report = {0};
 
-	for (size_t i = 0; (version = php_version_at(i)); i++) {
-		const bool used = !cluster || php_version_sites(cluster, version) > 0;
-		const int loop = open_loop(version);
-		const enum location found =
-			loop < 0 ? FAILED : move(loop, directory, used ? IN_MEMORY : ON_DISK);
-		const char *text = used ? "in use" : "in memory (no room on a cache disk)";
-		if (found == ON_DISK)
-			text = "on the cache disk";
-		if (found == FAILED) {
-			text = "failed";
-			snprintf(alarm, sizeof(alarm),
-				 "cache-disk: cannot move PHP %s %s it: %s. Check that disk, and "
-				 "reboot this node",
-				 version->number, used ? "from" : "to", strerror(errno));
-			log_warnx("%s", alarm);
-		}
-		if (loop >= 0)
-			close(loop);
-		const size_t length = strlen(status);
-		snprintf(status + length, sizeof(status) - length, "%s%s %s", i ? ", " : "",
-			 version->number, text);
-	}
-	worker_status("%s", status);
-	worker_alarm(alarm, false);
+	for (size_t i = 0; (version = php_version_at(i)); i++)
+		place(&report, directory, "php", version->number,
+		      !cluster || php_version_sites(cluster, version) > 0);
+	place(&report, directory, "", SHELL_PART,
+	      !cluster || cluster_any_site(cluster, site_has_shell));
+	worker_status("%s", report.status);
+	worker_alarm(report.alarm, false);
 }
 
 int php_versions_worker(int argc, char **argv)

@@ -7,6 +7,7 @@
 #include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/workers.h"
+#include "services/php/shell/feature.h"
 #include "src/clusterfile/variables.h"
 
 #define BUSY_SITES 4 /* of those that can rest, so many may have all their workers at once */
@@ -85,6 +86,8 @@ static bool has_fpm(const struct cluster_share *site)
 
 static bool read_seccomp(struct expansion *e)
 {
+	if (site_has_shell(e->site))
+		return variable_add(e, "@shell");
 	return variable_add(e, arena_printf(e->arena, "@php%s%s", has_fpm(e->site) ? "-fpm" : "",
 					    php_site(e->site)->programs.count > 0 ? "-exec" : ""));
 }
@@ -94,6 +97,8 @@ static bool read_command_seccomp(struct expansion *e)
 {
 	size_t alike = 0;
 
+	if (site_has_shell(e->site))
+		return read_seccomp(e);
 	for (size_t i = 0; i < e->cluster->share_count; i++)
 		alike += e->cluster->share[i].user == e->site->user;
 	return variable_add(e, alike == 1 ? "@php-fpm-exec" : "@php-exec");

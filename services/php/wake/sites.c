@@ -8,6 +8,7 @@
 
 #include "services/php/php-cgi/crontab.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/php/shell/feature.h"
 #include "services/php/wake/probe.h"
 #include "services/php/wake/relay.h"
 #include "services/php/wake/waker.h"
@@ -133,9 +134,10 @@ static void note_tasks(struct waker *w)
 	w->tasks_until = minute;
 	for (size_t i = 0; after < minute && i < cluster->share_count; i++) {
 		const struct words *tasks = &php_site(&cluster->share[i])->cron;
+		struct crontab table = {.shell = site_has_shell(&cluster->share[i])};
 		for (size_t k = 0; w->site_at[cluster->share[i].port] && k < tasks->count; k++)
 			w->sleeper[i].task_due |=
-				cron_parse(&arena, &place, tasks->word[k], &cron) &&
+				crontab_parse(&arena, &place, &table, tasks->word[k], &cron) &&
 				cron_was_due(&cron, after, minute);
 	}
 	arena_free(&arena);
