@@ -118,7 +118,7 @@ class Server:
     def __init__(self, cloud, number, disk, memory_mib=1024, serial=True, more=(), disks=((VIRTIO, 2600 << 20),)):
         """`disks`: QEMU's device and the bytes of each. The first gets a copy of `disk`."""
         self.cloud, self.number, self.memory_mib, self.serial, self.more = cloud, number, memory_mib, serial, list(more)
-        self.address, self.mac = address_of(number), mac_of(number)
+        self.address, self.mac, self.card = address_of(number), mac_of(number), "virtio-net-pci"
         self.boots_its_disk, self.rescue_disk = True, None
         self.stock = disk.parent if disk.parent.name.startswith("stock-debian") else None
         self.devices = {cloud.folder / f"{number}-{index}.raw": device for index, (device, _) in enumerate(disks)}
@@ -139,7 +139,7 @@ class Server:
         words = ["qemu-system-x86_64", "-nodefaults", "-display", "none", *accelerator.words(), "-m", self.memory_mib, *self.more,
                  "-qmp", f"unix:{self.console.with_suffix('.qmp')},server=on,wait=off",
                  "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
-                 "-device", f"virtio-net-pci,netdev=net,mac={self.mac},romfile=" + ",bootindex=1" * (not self.boots_its_disk)]
+                 "-device", f"{self.card},netdev=net,mac={self.mac},romfile=" + ",bootindex=1" * (not self.boots_its_disk)]
         words += ["-chardev", f"file,id=serial,path={self.console},append=on", "-serial", "chardev:serial"] if self.serial else ["-vga", "std"]
         words += [] if self.number % 2 else ["-bios", "/usr/share/ovmf/OVMF.fd"]
         words += [] if self.boots_its_disk else ["-boot", "strict=on"]

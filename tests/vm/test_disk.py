@@ -162,7 +162,7 @@ def test_joined_nodes_meet_in_the_tunnel_and_find_the_mtu(pair):
 
 def test_a_node_with_a_new_mac_address_is_reached_and_its_screen_shows_who_it_is(pair):
     node, other = pair
-    node.server.mac = "52:54:00:99:99:99"
+    node.server.mac, node.server.card = "52:54:00:99:99:99", "vmxnet3"  # as after a move to VMware
     node.reset()
     run("ip", "neighbour", "flush", "dev", "tap11")
     wait_for("the other node", lambda: node.sees(other), BOOT_S)
