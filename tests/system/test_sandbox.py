@@ -119,7 +119,7 @@ def cage_of(name):
     text = shipped(f"{name}@")
     text = without(text, "start", "instances", "prefork", "defer-accept", "slice", "tcp-connections", "on-demand", "stop-signal")
     text = re.sub(r".*(FPM_SOCKETS|fpm.conf.in|MAIL_FUNCTION|links =|share.htaccess).*\n", "", text).replace("%{share.processes}", "512")
-    text = re.sub(r"%\{share.no-\w+\}| %\{share.(shell|old-top)\}\S*", "", text)
+    text = re.sub(r"%\{share.no-htaccess\}| %\{share.(shell|no-shell|old-top)\}\S*", "", text)
     for variable, value in {"%i": "a.example", "%{share.user}": "1001", "%{share.seccomp}": "@php", " %{share.programs}": ""}.items():
         assert variable in text
         text = text.replace(variable, value)
