@@ -91,7 +91,8 @@ def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
             server.start()
             hosting.wait_whole()
             assert "corrupt" not in run("sh", "-c", f"/usr/sbin/sfdisk --verify {server.disks[-1]} 2>&1")
-        wait_for("the space", lambda: f"has grown by {GROWTH_MIB} MiB" in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
+        grown = f"has grown by {GROWTH_MIB - 1} MiB"  # DRBD takes a little
+        wait_for("the space", lambda: grown in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
     assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
 
 
