@@ -101,5 +101,5 @@ def test_a_new_laptop_needs_only_the_key_and_one_address(hosting):
     hosting.cloud.use_key("hosting", stock_debian() / "key")
     hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
     hosting.wait_whole()
-    assert "These nodes will reboot" in hosting.do("cluster", "upgrade", "--back", code=1).stderr
+    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.10.2\n") == len(MACHINES), "the plan"
     hosting.serves_and_has_lost_nothing()
