@@ -92,7 +92,7 @@ end
 
 local ABSENT = { [2] = true, [13] = true, [20] = true, [36] = true } -- ENOENT, EACCES, ENOTDIR, ENAMETOOLONG
 
--- What cannot be found out now counts as "closed".
+-- A verdict, or "unknown".
 local function look(folder, budget)
 	local entry, path = new[folder] or old[folder] or { seen_s = 0 }, folder .. "/.htaccess"
 	if math.abs(os.time() - entry.seen_s) < FRESH_S then
@@ -105,25 +105,25 @@ local function look(folder, budget)
 	if version and (version ~= entry.version or math.abs(entry.seen_s - st.change) <= FRESH_S) then
 		budget.reads = budget.reads - 1
 		if budget.reads < 0 then
-			return "closed"
+			return "unknown"
 		end
 		local file <close>, _, why = io.open(path)
 		verdict, errno = file and verdict_of(file:read(FILE_BYTES_MAX) or ""), why
 	end
 	if errno and not ABSENT[errno] then
-		return "closed"
+		return "unknown"
 	end
 	remember(folder, { seen_s = os.time(), version = version, verdict = verdict })
 	return verdict
 end
 
--- `folders` lead to a file, and have no links. The last verdict counts.
-function htaccess.denies(folders)
+-- `folders` lead to a file, and have no links. The last verdict counts. Returns the status of a refusal, or nil.
+function htaccess.refusal(folders)
 	local budget, verdict = { reads = READS_MAX }, nil
 	for i = #folders, 1, -1 do
 		verdict = verdict or look(folders[i], budget)
 	end
-	return verdict == "closed"
+	return verdict == "closed" and 403 or verdict == "unknown" and 503 or nil
 end
 
 return htaccess
