@@ -101,13 +101,19 @@ static apr_port_t default_port(const request_rec *r)
 	return is_https(r->connection) == OK ? DEFAULT_HTTPS_PORT : DEFAULT_HTTP_PORT;
 }
 
+/* A subrequest does not inherit it. */
+static int set_document_root(request_rec *r)
+{
+	ap_set_document_root(r, call_param(r->connection, "DOCUMENT_ROOT"));
+	return OK;
+}
+
 /* What only the web node knows. */
 static int export_params(request_rec *r)
 {
 	static const char *const names[] = {"HTTPS",	       "AUTH_TYPE",	   "REMOTE_USER",
 					    "PAGE_CACHE_PASS", "PAGE_CACHE_FETCH", NULL};
 
-	ap_set_document_root(r, call_param(r->connection, "DOCUMENT_ROOT"));
 	for (const char *const *name = names; *name; name++)
 		if (*call_param(r->connection, *name))
 			apr_table_setn(r->subprocess_env, *name, call_param(r->connection, *name));
@@ -122,6 +128,7 @@ static void register_hooks(apr_pool_t *pool)
 	ap_hook_ssl_conn_is_ssl(is_https, NULL, NULL, APR_HOOK_MIDDLE);
 	ap_hook_http_scheme(scheme, NULL, NULL, APR_HOOK_MIDDLE);
 	ap_hook_default_port(default_port, NULL, NULL, APR_HOOK_MIDDLE);
+	ap_hook_create_request(set_document_root, NULL, NULL, APR_HOOK_LAST);
 	ap_hook_post_read_request(export_params, NULL, NULL, APR_HOOK_FIRST);
 	fastcgi_register();
 	guard_register();

@@ -215,7 +215,7 @@ def test_the_clusters_own_requests_pass_a_site_that_denies_all(node):
     assert get(node, "/name.txt", "d.example") == 404, "its document root is missing"
     put(node, "public/.htaccess", "RewriteEngine On\nRewriteRule ^page$ index.php", "d.example")
     put(node, "public/index.php", TELL, "d.example")
-    assert {node.tell(path, host="d.example")["server"]["DOCUMENT_ROOT"] for path in ("/", "/page")} == {"/srv/d.example/public"}
+    assert {node.tell(path, host="d.example")["server"]["SCRIPT_FILENAME"] for path in ("/", "/page")} == {"/srv/d.example/public/index.php"}
     put(node, "public/.htaccess", "Require all denied", "d.example")
     assert get(node, "/denied", "d.example") == 403
     wait_for("the access log", lambda: any(b"GET /denied" in file.read_bytes() for file in node.path("d.example").glob(".logs/*")))
