@@ -27,19 +27,19 @@ from transport import Transport
 FETCH_S = 20
 
 
-def own_key() -> str:
+def own_key(remedy: str) -> str:
     agent = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True, check=False)
     files = [pathlib.Path.home() / ".ssh" / f"id_{kind}.pub" for kind in ("ed25519", "ecdsa", "rsa")]
     keys = agent.stdout.splitlines() if agent.returncode == 0 else [file.read_text("utf-8") for file in files if file.exists()]
     if not keys:
-        raise ClientError("found no SSH key in your agent or in ~/.ssh, expected a line such as `operator-key = admin ssh-ed25519 AAAA…`")
+        raise ClientError(f"found no SSH key in your agent or in ~/.ssh, expected {remedy}")
     return " ".join(keys[0].split()[:2])
 
 
 def read_order(path: str, restores: bool = False) -> machines_file.Order:
     order = machines_file.parse(path, machines_file.decode(pathlib.Path(path).read_bytes()), tables.top_keys(), not restores)
     if not any(key.lower().startswith("admin") for key in cluster_file.values(order.top, "operator-key")):
-        order.top += f"operator-key = admin {own_key()}\n"
+        order.top += f"operator-key = admin {own_key('a line such as `operator-key = admin ssh-ed25519 AAAA…`')}\n"
     if restores:  # the backup has the secrets
         return order
     if cluster_file.values(order.top, "backup"):

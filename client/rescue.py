@@ -72,7 +72,7 @@ def next_steps(name: str, patients: list[Patient]) -> str:
 
 def run(command: Command, words: list[str]) -> str:
     settings = clusters.home() / (command.cluster or "unknown")  # for its ssh_config
-    key, patients = create.own_key(), [examine(settings, word) for word in words]
+    key, patients = create.own_key("the one to let in: load it with ssh-add"), [examine(settings, word) for word in words]
     if len({one.machine.name for one in patients}) < len(patients):
         raise ClientError(f"found the nodes {' '.join(one.machine.name for one in patients)}, expected each once")
     texts = [repaired(one.text, key, [one.machine for one in patients if one.moved]) for one in patients]

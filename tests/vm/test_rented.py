@@ -355,12 +355,14 @@ def test_a_node_at_a_new_address_is_rescued(hosting):
     old.cut_power()
     new = hosting.servers["php2"] = cloud.rent(19, old.disks[0])
     new.stock = old.stock
+    run("install", "-D", stock_debian() / "key.pub", cloud.folder / "old-home/.ssh/id_ed25519.pub")
+    cloud.environment["HOME"] = str(cloud.folder / "old-home")
     with new.in_rescue_system():
         said = hosting.do("cluster", "rescue", new.address, "--yes").stderr
     assert f"+ endpoint = {new.address}" in said
     new.host_key(7922)
     text = hosting.do("--node", "php2", "config").stdout
-    hosting.do("apply", "-", "--force", "--yes", input=text)
+    hosting.do("apply", "-", "--force", "--yes", input=f"operator-from = 198.51.100.0/24\n{text}")
     hosting.wait_whole()
 
 
