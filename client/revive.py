@@ -87,7 +87,7 @@ def run(transport: Transport, command: Command) -> str:
     hold.hold_all(transport, nodes)
     hold.release_all(transport, nodes, text)
     with contextlib.closing(Transport(clusters.register(cluster.folder, clusters.summarize(text, "cluster.conf"), installation.host_keys))) as new:
-        waiting.retry(new, lambda: waiting.ask(new, machine.node, "fence"))
+        waiting.retry(new, lambda: waiting.ask(new, new.cluster.node(machine.name), "fence"))
     installation.finish()
     on = f"supervisor -H {cluster.name} --node {machine.name}"
     return (f"{machine.name} runs at {machine.endpoint}\nnext: `{on} why` says whether it waits for its partner\n"
