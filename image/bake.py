@@ -251,8 +251,9 @@ def bake(options):
         names = [name for file in files for name in image.role(file)]
         if image.has_php:
             php.add_all(image, options.php)
-            with image.part("shell"):  # last: no other program may need a library in it
-                image.role("php.shell")
+            for part in ("apache", "shell"):  # sandboxes hide the last, so no other program may need a library in it
+                with image.part(part):
+                    image.role(f"php.{part}")
         elif options.php:
             raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel

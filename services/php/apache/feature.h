@@ -5,6 +5,8 @@
 #include "src/feature/feature.h"
 #include "src/site/site.h"
 
+#define APACHE_PART "apache" /* of the image: image/roles/php.apache */
+
 extern const struct feature apache_feature;
 
 bool site_has_apache(const struct cluster_share *site);

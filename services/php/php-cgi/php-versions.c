@@ -1,5 +1,5 @@
 /*
- * Keeps the PHP versions and the shell, if no site uses them, out of the node's memory:
+ * Keeps the PHP versions, Apache and the shell, if no site uses them, out of the node's memory:
  *
  *   php-versions DIRECTORY
  *
@@ -22,6 +22,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/shell/feature.h"
 #include "src/base/log.h"
@@ -133,6 +134,8 @@ static void place_versions(const struct cluster *cluster, const char *directory)
 		      !cluster || php_version_sites(cluster, version) > 0);
 	place(&report, directory, "", SHELL_PART,
 	      !cluster || cluster_any_site(cluster, site_has_shell));
+	place(&report, directory, "", APACHE_PART,
+	      !cluster || cluster_any_site(cluster, site_has_apache));
 	worker_status("%s", report.status);
 	worker_alarm(report.alarm, false);
 }
