@@ -389,8 +389,10 @@ def test_killed_and_recycled_workers_refuse_nobody():
             # A killed worker that has not run yet still accepts a connection: accept(2) looks at its queue before its signals.
             wait_for("their end", lambda: not subprocess.run(["pgrep", "-s", session, "-r", "RSD"], capture_output=True, check=False).stdout)
             assert s.get("/x.php") == (200, "page")
-        for worker in s.workers("php-cgi@a.example"):
+        workers = s.workers("php-cgi@a.example")
+        for worker in workers:
             os.kill(worker, signal.SIGKILL)
+        wait_for("their end", lambda: not any(os.path.exists(f"/proc/{worker}") for worker in workers))
         for _ in range(40):
             assert s.get("/x.php") == (200, "page")
         assert s.status("php-cgi@a.example")["starts"] == 4
