@@ -553,6 +553,9 @@ const struct key service_keys[] = {
 	 OPTIONAL(OPTIONAL_HIDDEN), .at = DEF(hidden), .each = value_path},
 	{"links", "none", "symbolic links as `PATH=TARGET`, in `hidden` directories",
 	 .at = DEF(links), .each = value_path},
+	{"binds", "none",
+	 "bind mounts as `PATH=DIRECTORY`, in `hidden` directories, in the order of those",
+	 .at = DEF(binds), .each = value_path},
 	{"private-keyring", "`yes optional`", "`yes`: a private session keyring", 0, KIND_BOOL,
 	 .cage = 1u << CAGE_KEYRING},
 	{"private-ipc", "`no`", "`yes`: private message queues, semaphores and shared memory", 0,
@@ -607,6 +610,9 @@ const struct key service_keys[] = {
 	{"tcp-connections", "none",
 	 "`PORT COUNT`: maximum number of open connections to that port, on all addresses together",
 	 SOME, .service = key_tcp_connections, .cage = 1u << CAGE_TCP_CONNECTIONS},
+	{"tcp-redirect", "none",
+	 "`FROM TO`, each an IPv4 `ADDRESS:PORT`: connections to the first reach the second",
+	 .service = key_tcp_redirect, .cage = 1u << CAGE_TCP_REDIRECT},
 	{"address-families", "any",
 	 "socket families that the service may use, such as `AF_UNIX AF_INET`, or `none`",
 	 SOME | NONE, .service = key_address_families, .cage = 1u << CAGE_FAMILIES},
@@ -760,7 +766,7 @@ static bool set_key(struct service_reader *reader, const struct key *key, const 
 	      : key->service ? key->service(reader, place, &words, field)
 			     : key_set(key, place, words.word[0], field)))
 		return false;
-	if (key->cage)
+	if (key->cage && (words.count > 0 || key->service != key_tcp_redirect))
 		set_cage(&draft->def.cage, key->cage, on, optional);
 	else if (optional)
 		draft->def.optional |= key->flags >> OPTIONAL_SHIFT;

@@ -31,7 +31,7 @@ typedef bool key_setter(struct service_reader *reader, const struct place *place
 key_setter key_scheduling, key_cpu_affinity, key_cpu_max, key_io_class;
 key_setter key_command, key_ready, key_success_exit, key_restart_limit, key_on_limit, key_check;
 key_setter key_when, key_capabilities, key_proc_subset, key_address_families, key_namespaces,
-	key_tcp_connections, key_securebits;
+	key_tcp_connections, key_tcp_redirect, key_securebits;
 bool key_port(const struct place *place, const char *word);
 bool key_seccomp_word(const struct place *place, const char *word);
 

@@ -36,6 +36,33 @@ bool key_tcp_connections(struct service_reader *reader, const struct place *plac
 	return true;
 }
 
+static bool read_endpoint(const struct place *place, const char *text, uint32_t *address,
+			  uint32_t *port)
+{
+	struct listen_def found;
+	struct sockaddr_in ipv4;
+
+	if (*text == '[' || !internet_address(text, &found))
+		return place_expected(place, text, "an address and a port, such as 127.0.0.1:25");
+	memcpy(&ipv4, &found.address, sizeof(ipv4));
+	*address = ipv4.sin_addr.s_addr;
+	*port = ipv4.sin_port;
+	return true;
+}
+
+bool key_tcp_redirect(struct service_reader *reader, const struct place *place,
+		      const struct words *words, void *field)
+{
+	struct cage *cage = &reader->draft->def.cage;
+
+	(void)field;
+	if (words->count != 2)
+		return words->count == 0 ||
+		       place_wrong(place, "found %zu words, expected FROM TO", words->count);
+	return read_endpoint(place, words->word[0], &cage->from_address, &cage->from_port) &&
+	       read_endpoint(place, words->word[1], &cage->to_address, &cage->to_port);
+}
+
 bool key_proc_subset(struct service_reader *reader, const struct place *place,
 		     const struct words *words, void *field)
 {

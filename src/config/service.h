@@ -148,6 +148,7 @@ enum cage_bit {
 	CAGE_WRITE_EXECUTE,
 	CAGE_DEVICES,
 	CAGE_SUID,
+	CAGE_TCP_REDIRECT,
 };
 
 /* Bits of service_def.optional: where the system refuses these, the service runs without. */
@@ -184,7 +185,9 @@ struct cage {
 	struct words bind_ports, connect_ports; /* numbers: the only ones for its TCP sockets */
 	struct words denied_ports;		/* for no socket of its, TCP or UDP */
 	uint32_t counted_port, connections_max; /* so many at once to that port */
-	uint8_t family[CAGE_FAMILIES_MAX];	/* AF_…: what socket(2) may be asked for */
+	uint32_t from_address, from_port, to_address,
+		to_port;		   /* `tcp-redirect`, in network order */
+	uint8_t family[CAGE_FAMILIES_MAX]; /* AF_…: what socket(2) may be asked for */
 	size_t family_count;
 	uint32_t namespaces;  /* CLONE_NEW… that clone, unshare and setns may have */
 	struct words devices; /* paths of nodes: the only ones that it may open */
@@ -302,7 +305,7 @@ struct service_def {
 	const char *root; /* NULL, "empty" (an empty directory), or a directory to chroot to */
 	/* Covered by an empty read-only mount in the service's own mount namespace. */
 	struct words hidden;
-	struct words links; /* PATH=TARGET, inside the hidden directories */
+	struct words links, binds; /* PATH=TARGET, inside the hidden directories */
 	struct cage cage;
 	uint32_t securebits;	   /* SECBIT_… of linux/securebits.h */
 	uint64_t memory_max_bytes; /* 0: none */

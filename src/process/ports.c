@@ -11,7 +11,7 @@
 
 #define PER_PORT       5
 #define MAP_CALL_INSNS 9
-#define INSNS_MAX      (2 * CAGE_PORTS_MAX * PER_PORT + 32)
+#define INSNS_MAX      (2 * CAGE_PORTS_MAX * PER_PORT + 48)
 
 enum { CONTEXT = BPF_REG_1, PORT = BPF_REG_2, TYPE = BPF_REG_3 };
 
@@ -97,9 +97,29 @@ static void add_count(struct program *program, uint32_t port, int map)
 	add_return(program, false);
 }
 
-/* Any socket is refused those of `deny`; a TCP one, if `only` is not NULL, all but those. */
+/* PORT stays what the service has named, so the rules judge that. */
+static void add_redirect(struct program *program, const struct cage *cage)
+{
+	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W, store = BPF_STX | BPF_MEM | BPF_W,
+		      set = BPF_ALU | BPF_MOV | BPF_K, unless = BPF_JMP32 | BPF_JNE | BPF_K;
+	const int address = offsetof(struct bpf_sock_addr, user_ip4),
+		  port = offsetof(struct bpf_sock_addr, user_port);
+
+	add(program, BPF_INSN(unless, TYPE, 0, 8, SOCK_STREAM));
+	add(program, BPF_INSN(load, BPF_REG_0, CONTEXT, address, 0));
+	add(program, BPF_INSN(unless, BPF_REG_0, 0, 6, cage->from_address));
+	add(program, BPF_INSN(load, BPF_REG_0, CONTEXT, port, 0));
+	add(program, BPF_INSN(unless, BPF_REG_0, 0, 4, cage->from_port));
+	add(program, BPF_INSN(set, BPF_REG_0, 0, 0, cage->to_address));
+	add(program, BPF_INSN(store, CONTEXT, BPF_REG_0, address, 0));
+	add(program, BPF_INSN(set, BPF_REG_0, 0, 0, cage->to_port));
+	add(program, BPF_INSN(store, CONTEXT, BPF_REG_0, port, 0));
+}
+
+/* Any socket is refused those of `deny`; a TCP one, if `only` is not NULL, all but those.
+ * `redirect` may be NULL. */
 static void write_program(struct program *program, const struct words *deny,
-			  const struct words *only)
+			  const struct words *only, const struct cage *redirect)
 {
 	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W;
 
@@ -107,6 +127,8 @@ static void write_program(struct program *program, const struct words *deny,
 	add(program, BPF_INSN(load, PORT, CONTEXT, offsetof(struct bpf_sock_addr, user_port), 0));
 	add(program, BPF_INSN(BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16));
 	add(program, BPF_INSN(load, TYPE, CONTEXT, offsetof(struct bpf_sock_addr, type), 0));
+	if (redirect)
+		add_redirect(program, redirect);
 	add_ports(program, deny, false);
 	if (only) {
 		add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, TYPE, 0,
@@ -122,7 +144,8 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 	static struct program program;
 	const bool deny = cage->on >> CAGE_DENY_PORTS & 1, bind = cage->on >> CAGE_TCP_BIND & 1,
 		   connect = cage->on >> CAGE_TCP_CONNECT & 1,
-		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1;
+		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1,
+		   redirects = cage->on >> CAGE_TCP_REDIRECT & 1;
 	const struct words *denied = deny ? &cage->denied_ports : &none;
 	const struct {
 		uint32_t type;
@@ -131,7 +154,7 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 	} rule[] = {
 		{BPF_CGROUP_INET4_BIND, bind, &none, &cage->bind_ports},
 		{BPF_CGROUP_INET6_BIND, bind, &none, &cage->bind_ports},
-		{BPF_CGROUP_INET4_CONNECT, connect || deny || counts, denied,
+		{BPF_CGROUP_INET4_CONNECT, connect || deny || counts || redirects, denied,
 		 connect ? &cage->connect_ports : NULL},
 		{BPF_CGROUP_INET6_CONNECT, connect || deny || counts, denied,
 		 connect ? &cage->connect_ports : NULL},
@@ -150,7 +173,8 @@ int ports_attach(const struct cage *cage, int cgroup_fd)
 	for (size_t i = 0; i < sizeof(rule) / sizeof(rule[0]); i++) {
 		if (!rule[i].wanted)
 			continue;
-		write_program(&program, rule[i].deny, rule[i].only);
+		write_program(&program, rule[i].deny, rule[i].only,
+			      redirects && rule[i].type == BPF_CGROUP_INET4_CONNECT ? cage : NULL);
 		if (map >= 0 && (rule[i].type == BPF_CGROUP_INET4_CONNECT ||
 				 rule[i].type == BPF_CGROUP_INET6_CONNECT))
 			add_count(&program, cage->counted_port, map);

@@ -9,7 +9,7 @@
 
 #define PORTS_BITS                                                              \
 	(1u << CAGE_TCP_BIND | 1u << CAGE_TCP_CONNECT | 1u << CAGE_DENY_PORTS | \
-	 1u << CAGE_TCP_CONNECTIONS)
+	 1u << CAGE_TCP_CONNECTIONS | 1u << CAGE_TCP_REDIRECT)
 
 /* In the child, as root: what the cage has of PORTS_BITS, in place of the programs of an earlier
  * start. 0, or -1 with errno; EOPNOTSUPP: it has no cgroup. */

@@ -67,8 +67,14 @@ static const char *name_in(const char *directory, const char *path)
 	return path[length + 1] && !strchr(path + length + 1, '/') ? path + length + 1 : NULL;
 }
 
+static int make_bind(const char *source, const char *path)
+{
+	return mkdir(path, 0555) < 0 ? -1 : mount(source, path, NULL, MS_BIND | MS_REC, NULL);
+}
+
 /* `link` is PATH=TARGET. Nothing happens unless PATH is below the directory. */
-static int make_link(const char *directory, const char *link)
+static int make_link(const char *directory, const char *link,
+		     int (*make)(const char *target, const char *path))
 {
 	const size_t above = strlen(directory), length = strcspn(link, "=");
 	char path[PATH_MAX];
@@ -82,10 +88,11 @@ static int make_link(const char *directory, const char *link)
 		if (mkdir(path, 0) < 0 ? errno != EEXIST : chmod(path, 0555) < 0)
 			return -1;
 	}
-	return symlink(link + length + 1, path);
+	return make(link + length + 1, path);
 }
 
-/* Covers a directory with an empty one, in which only its `links` and `writable` subdirectories appear. */
+/* Covers a directory with an empty one, in which only its `links`, `binds` and `writable`
+ * subdirectories appear. */
 static int hide_directory(const char *path, const struct service_def *service)
 {
 	const struct words *writable = &service->cage.writable;
@@ -95,13 +102,14 @@ static int hide_directory(const char *path, const struct service_def *service)
 	if (chdir(path) < 0 || mount("hidden", path, "tmpfs", flags, "mode=0555,size=4k") < 0)
 		return -1;
 	for (size_t i = 0; i < service->links.count; i++)
-		if (make_link(path, service->links.word[i]) < 0)
+		if (make_link(path, service->links.word[i], symlink) < 0)
+			return -1;
+	for (size_t i = 0; i < service->binds.count; i++)
+		if (make_link(path, service->binds.word[i], make_bind) < 0)
 			return -1;
 	for (size_t i = 0; i < writable->count; i++) {
 		const char *kept = writable->word[i], *name = name_in(path, kept);
-		if (name &&
-		    (mkdir(kept, 0555) < 0 ||
-		     (mount(name, kept, NULL, MS_BIND | MS_REC, NULL) < 0 && errno != ENOENT)))
+		if (name && make_bind(name, kept) < 0 && errno != ENOENT && errno != EEXIST)
 			return -1;
 	}
 	return chdir("/") < 0 ? -1 : mount(NULL, path, NULL, MS_REMOUNT | MS_RDONLY | flags, NULL);
