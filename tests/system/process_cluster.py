@@ -31,7 +31,7 @@ NOTHING = "kind = oneshot\nstart = /bin/true\n"
 # The arguments after the first are those of Supervised: the program, the profile, --config and --run.
 ENTER = """top=$1 config=${4#*=} run=${5#*=}
 mount -t tmpfs -o mode=755 root "$top/root"; cd "$top/root"
-mkdir -p data srv root old tmp run/supervisor "$run" /etc/supervisor
+mkdir -p data srv home root old tmp run/supervisor "$run" /etc/supervisor
 for name in usr etc dev proc sys var; do mkdir $name; mount --rbind /$name $name; done
 cp -a /bin /sbin /lib /lib64 .; cp "$2" init; chmod 1777 tmp
 for name in data srv; do mount --bind "$top/data" $name; done
@@ -89,6 +89,11 @@ class ProcessCluster(LeaseCluster):
 
     def address(self, name):
         return self.network.address(self.nodes[name].index)
+
+    def add_database_address(self):
+        database = next(lease for lease in self.ask("data1", "lease") if lease["name"] == "db")
+        self.network.in_namespace(self.network.name(self.nodes[database["holder"]].index),
+                                  f"address add {database['address'].partition('/')[0]}/32 dev lo")
 
     def inside(self, name, *words):
         return ["nsenter", "-m", "-n", "-p", "-t", str(self.nodes[name].supervised.main_pid()), *words]

@@ -11,13 +11,14 @@
 
 /*
  * Filters, not WP_HOME: the file may define that already, and the URL's scheme and path must stay.
- * They do nothing if the file is copied back to the live site.
+ * They do nothing if the file is copied back to the live site. With `old-path`, /srv/SITE is a link.
  */
 static void print_filters(FILE *to, const struct cluster_share *clone)
 {
 	fprintf(to,
 		BEGIN
-		"if (strpos(__FILE__, '/srv/%s/') === 0) (function ($clone) {\n"
+		"if (strpos(__FILE__, '/srv/%s/') === 0 || @is_link('/srv/%s')) (function ($clone) "
+		"{\n"
 		"    $hook = function ($name, $function) {\n"
 		"        if (function_exists('add_filter')) add_filter($name, $function, 9999);\n"
 		"        else $GLOBALS['wp_filter'][$name][9999][] =\n"
@@ -39,7 +40,7 @@ static void print_filters(FILE *to, const struct cluster_share *clone)
 		"    foreach (['wp_redirect', 'the_content', 'render_block', 'wp_nav_menu',\n"
 		"              'content_url', 'plugins_url'] as $name) $hook($name, $rename);\n"
 		"})('%s');\n" END,
-		clone->name, clone->host);
+		clone->name, clone->name, clone->host);
 }
 
 /* The end of the first match; NULL: there is none. */

@@ -1,5 +1,6 @@
 #include "services/operation/backup/jobs.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -10,7 +11,9 @@
 #include "services/operation/backup/prune.h"
 #include "services/operation/backup/record.h"
 #include "services/operation/backup/save.h"
+#include "services/operation/backup/site_database.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 
 size_t job_count(const struct cluster *cluster)
 {
@@ -100,4 +103,6 @@ void job_clean(const struct job *job)
 
 	snprintf(dump, sizeof(dump), DUMP_PATH, job->subject);
 	unlink(job->kind == JOB_SAVES_SETTINGS ? SAVE_SETTINGS "/secrets" : dump);
+	snprintf(dump, sizeof(dump), DUMP_PATH EXTRA_DUMPS, job->subject);
+	tree_remove(AT_FDCWD, dump);
 }

@@ -16,6 +16,7 @@
 #include "services/operation/backup/request.h"
 #include "services/operation/backup/snapshot.h"
 #include "services/operation/backup/site_database.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
 #include "src/base/log.h"
@@ -95,6 +96,19 @@ static void await_new_site(const char *site, bool database)
 			       site);
 }
 
+/* A clone or a rebuilt site takes its keys from a site that may have given one up. */
+static void require_databases(const struct cluster_share *site, bool force)
+{
+	const char *name = site_database_lacking(site->name, "next/" STATE_DUMP);
+
+	if (!name)
+		return;
+	log_warnx("that copy has the database %s, which is not in `databases` of %s", name,
+		  site->name);
+	if (!force && site->suspended != SITE_EMPTY)
+		fatalx("add it, or restore without it with --force");
+}
+
 static void prepare(const struct cluster *cluster, const struct cluster_share *site,
 		    const struct request *request)
 {
@@ -105,6 +119,9 @@ static void prepare(const struct cluster *cluster, const struct cluster_share *s
 		fatalx("%s: found no database, expected a site with `database = yes`", site->name);
 	if (site->suspended == SITE_EMPTY)
 		await_new_site(site->name, database);
+	if (database && database_site(site)->extra.count > 0)
+		extra_await(site, &(struct database){.name = site_database_name(site->name),
+						     .socket = CLIENT_SOCKET});
 	task_make("next", 0700, PARKED_USER);
 	if (request->files)
 		task_make("next/files", 0700, PARKED_USER);
@@ -113,6 +130,7 @@ static void prepare(const struct cluster *cluster, const struct cluster_share *s
 	else
 		copy(request, database, next);
 	task_make("next", 0700, 0);
+	require_databases(site, request->force);
 	task_write("next/path", request->path, 0600);
 	if (request->action == ACTION_CLONE)
 		clone_adapt(request->source, site, database, "next/files");

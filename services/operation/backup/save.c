@@ -130,16 +130,23 @@ bool save_site(const struct cluster *cluster, const struct cluster_share *site, 
 	const char *repository = repository_choose(cluster, site->name);
 	const bool wanted = database_site(site)->enabled,
 		   dumped = wanted && site_database_save(site->name, dump);
-	struct restic restic = {{"backup", task_text("--tag=site:%s", site->name)},
-				.site = repository,
-				.confinement.read = {[2] = top, dumped ? dump : NULL},
-				.limited = repository != NULL};
+	char **extra = dumped ? site_database_extra_dumps(dump) : (char *[]){NULL};
+	struct restic restic = {
+		{"backup", task_text("--tag=site:%s", site->name)},
+		.site = repository,
+		.confinement.read = {[2] = top,
+				     dumped ? dump : NULL,
+				     *extra ? task_text("%s" EXTRA_DUMPS, dump) : NULL},
+		.limited = repository != NULL};
 	const struct survey plan = {.top = top,
 				    .excluded = excluded_by_settings(site),
 				    .holes_max = MAX(HOLES_BYTES, quota_site(site)->bytes)};
 
+	const char *tags = dumped ? "--tag=database" : "--tag=incomplete";
+	for (; *extra; extra++)
+		tags = task_text("%s,extra:%s", tags, *extra);
 	if (wanted)
-		restic_add(&restic, dumped ? "--tag=database" : "--tag=incomplete");
+		restic_add(&restic, tags);
 	if (purge)
 		restic_add(&restic, task_text("--tag=since:%ld", purge));
 	const bool whole = save_files(cluster, &restic, plan, may_create);

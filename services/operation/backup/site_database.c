@@ -1,17 +1,21 @@
 #include "services/operation/backup/site_database.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "services/operation/backup/task.h"
 #include "services/sites/database/accounts.h"
 #include "services/sites/database/copy.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
 #include "services/sites/database/scratch.h"
 #include "services/sites/database/seize.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/worker/worker.h"
 
 const char *site_database_name(const char *site)
@@ -33,21 +37,74 @@ const char *site_database_password(const char *site)
 	return task_text("%s", password);
 }
 
-bool site_database_save(const char *site, const char *path)
+static char *extra_path(const char *path, const char *name)
 {
-	char name[DATABASE_NAME_BYTES];
-	const struct database database = {.name = name, .socket = CLIENT_SOCKET};
+	return task_text("%s" EXTRA_DUMPS "/%s", path, name);
+}
+
+char **site_database_extra_dumps(const char *path)
+{
+	static char *none[] = {NULL};
+	glob_t found;
+
+	if (!task_exists(extra_path(path, "")))
+		return none;
+	const int result = glob(extra_path(path, "*"), GLOB_ERR, NULL, &found);
+	if (result == GLOB_NOMATCH)
+		return none;
+	if (result != 0)
+		fatal("read %s", extra_path(path, ""));
+	for (char **name = found.gl_pathv; *name; name++)
+		*name = strrchr(*name, '/') + 1;
+	return found.gl_pathv;
+}
+
+static struct database with_name(struct database own, const char *name)
+{
+	own.user = own.name;
+	own.name = name;
+	return own;
+}
+
+static bool save(struct database database, const char *path)
+{
 	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	const bool good = fd >= 0 && name_of_database(CLIENT_SOCKET, site, name) == 0 &&
-			  copy_write(&database, fd) == 0;
 
 	if (fd < 0)
 		log_warn("create %s", path);
-	else
-		close(fd);
-	if (!good)
-		unlink(path);
-	return good;
+	return fd >= 0 && tree_close(fd, copy_write(&database, fd)) == 0;
+}
+
+bool site_database_save(const char *site, const char *path)
+{
+	char name[DATABASE_NAME_BYTES];
+	const struct database own = {.name = name, .socket = CLIENT_SOCKET};
+	const char *folder = task_text("%s" EXTRA_DUMPS, path);
+	struct extra_list list;
+	bool good = name_of_database(CLIENT_SOCKET, site, name) == 0 && extra_ask(&list, &own) == 0;
+
+	task_remove(folder);
+	for (size_t i = 0; good && i < list.count; i++) {
+		if (!list.all[i].exists)
+			continue;
+		task_make(folder, 0700, 0);
+		good = save(with_name(own, list.all[i].in_server),
+			    extra_path(path, list.all[i].name));
+	}
+	if (good && save(own, path))
+		return true;
+	task_remove(path);
+	task_remove(folder);
+	return false;
+}
+
+static const struct extra_list *extra_of(const struct database *own)
+{
+	static struct extra_list list;
+
+	if (extra_ask(&list, own) < 0)
+		exit(1);
+	return &list;
 }
 
 static struct database database_of(const char *site, const char *password)
@@ -68,15 +125,36 @@ static bool open_dump(struct load_file *file, const struct database *database, c
 	return load_file_open(file, fd, database->name, &facts) == 0;
 }
 
-static bool prove(const char *site, const char *path, const char *guarded)
+const char *site_database_lacking(const char *site, const char *path)
 {
-	const struct database database = database_of(site, NULL);
+	char **name = site_database_extra_dumps(path);
+
+	if (!*name)
+		return NULL;
+	const struct database own = database_of(site, NULL);
+	for (const struct extra_list *list = extra_of(&own); *name && extra_find(list, *name);)
+		name++;
+	return *name;
+}
+
+static bool prove_one(struct database database, const char *path, const char *guarded)
+{
 	struct load_file file;
 	const bool good = open_dump(&file, &database, path) &&
 			  scratch_try(&database, guarded, (struct load_file *[]){&file}, 1) == 1;
 
 	load_file_close(&file);
 	return good;
+}
+
+static bool prove(const char *site, const char *path, const char *guarded)
+{
+	const struct database own = database_of(site, NULL);
+
+	for (char **name = site_database_extra_dumps(path); *name; name++)
+		if (!prove_one(with_name(own, *name), extra_path(path, *name), guarded))
+			return false;
+	return prove_one(own, path, guarded);
 }
 
 bool site_database_prove(const char *site, const char *path)
@@ -102,10 +180,16 @@ static struct database seize(const char *site)
 
 void site_database_seize(const char *site, bool force)
 {
-	const struct database database = seize(site);
+	const struct database own = seize(site);
+	const struct extra_list *list = extra_of(&own);
 
-	if (seize_prepared(&database, force) < 0)
+	if (seize_prepared(&own, force) < 0)
 		exit(1);
+	for (size_t i = 0; i < list->count; i++) {
+		const struct database extra = with_name(own, list->all[i].in_server);
+		if (seize_database(&extra) < 0 || seize_prepared(&extra, force) < 0)
+			exit(1);
+	}
 }
 
 void site_database_release(const char *site)
@@ -116,9 +200,8 @@ void site_database_release(const char *site)
 		fatalx("cannot set the password of the database %s", database.name);
 }
 
-bool site_database_replace(const char *site, const char *path)
+static bool replace(const char *site, struct database database, const char *path)
 {
-	const struct database database = seize(site);
 	struct load_file file;
 
 	if (!open_dump(&file, &database, path) ||
@@ -131,30 +214,59 @@ bool site_database_replace(const char *site, const char *path)
 	return !file.incomplete;
 }
 
+bool site_database_replace(const char *site, const char *path)
+{
+	const struct database own = seize(site);
+	const struct extra_list *list = extra_of(&own);
+	bool whole = replace(site, own, path);
+
+	for (const struct extra_database *one = list->all; one < list->all + list->count; one++)
+		if (task_exists(extra_path(path, one->name)))
+			whole &= replace(site, with_name(own, one->in_server),
+					 extra_path(path, one->name));
+		else
+			log_warnx("warning: there is no dump of the database %s, which stays as it "
+				  "is",
+				  one->name);
+	return whole;
+}
+
 /* Without a definer, ALTER EVENT would make root the definer. */
 void site_database_disable_events(const char *site)
 {
 	const char *name = site_database_name(site);
 
-	if (client_execute(
-		    CLIENT_SOCKET,
-		    "FOR e IN (SELECT name FROM mysql.event WHERE db = '%s') DO EXECUTE IMMEDIATE "
-		    "CONCAT('ALTER DEFINER = `%s` EVENT `%s`.`', REPLACE(e.name, '`', '``'), "
-		    "'` DISABLE'); END FOR//\n",
-		    name, name, name) < 0)
+	if (client_execute(CLIENT_SOCKET,
+			   "FOR e IN (SELECT db, name FROM mysql.event WHERE db IN (" EXTRA_AND_MAIN
+			   ")) DO "
+			   "EXECUTE IMMEDIATE CONCAT('ALTER DEFINER = `%s` EVENT `', e.db, '`.`', "
+			   "REPLACE(e.name, '`', '``'), '` DISABLE'); END FOR//\n",
+			   name, name) < 0)
 		fatalx("cannot disable the events of %s", site);
 }
 
+/* The main account goes last, because it leads to all the rest. */
 void site_database_drop(const char *site)
 {
-	const char *name = site_database_name(site);
+	char name[DATABASE_NAME_BYTES];
+	const int named = name_of_database(CLIENT_SOCKET, site, name);
 
-	if (client_execute(CLIENT_SOCKET,
-			   "KILL USER '%s'//\nDROP DATABASE IF EXISTS `%s`//\n"
-			   "DROP ROLE IF EXISTS `" LOAD_ROLE
-			   "%s`//\nDROP USER IF EXISTS '%s'@'%%'//\n",
-			   name, name, name, name) < 0)
-		fatalx("cannot drop the database %s", name);
+	if (named == NAME_IS_TAKEN)
+		return;
+	if (named < 0 ||
+	    client_execute(
+		    CLIENT_SOCKET,
+		    "FOR u IN (SELECT User FROM global_priv WHERE LOCATE('%s:', User) = 1) DO "
+		    "EXECUTE IMMEDIATE CONCAT('DROP USER `', u.User, '`'); "
+		    "EXECUTE IMMEDIATE CONCAT('KILL USER `', u.User, '`'); END FOR//\n"
+		    "KILL USER '%s'//\nSET foreign_key_checks = 0//\n"
+		    "FOR d IN (" EXTRA_AND_MAIN " UNION SELECT '%s') DO "
+		    "EXECUTE IMMEDIATE CONCAT('DROP DATABASE IF EXISTS `', d.name, '`'); END "
+		    "FOR//\n"
+		    "DROP ROLE IF EXISTS `" LOAD_ROLE "%s`//\nDROP USER IF EXISTS '%s'@'%%'//\n",
+		    name, name, name, name, name, name) < 0)
+		fatalx("cannot drop the databases of %s", site);
 	scratch_sweep(CLIENT_SOCKET);
 	copy_remove(DATA "/" COPY_FOLDER, site, COPY_LATEST);
+	copy_remove(DATA "/" COPY_FOLDER, task_text("*" COPY_OF_SITE "%s", site), COPY_LATEST);
 }

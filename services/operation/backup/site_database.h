@@ -1,8 +1,18 @@
-/* A site's database, in a task (task.h) on the node of the server. */
+/*
+ * A site's databases, in a task (task.h) on the node of the server. A `path` is the dump of the main
+ * one. Those of the extra ones are in the directory PATH.extra, by their names in the cluster file.
+ */
 #ifndef SUPERVISOR_SERVICES_BACKUP_SITE_DATABASE_H
 #define SUPERVISOR_SERVICES_BACKUP_SITE_DATABASE_H
 
 #include "src/site/site.h"
+
+#define EXTRA_DUMPS ".extra"
+
+/* The names of the extra dumps. The list ends with NULL. */
+char **site_database_extra_dumps(const char *path);
+/* The first of them that is none of the site's databases, or NULL. */
+const char *site_database_lacking(const char *site, const char *path);
 
 const char *site_database_name(const char *site);
 const char *site_database_password(const char *site);

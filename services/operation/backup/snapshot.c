@@ -12,6 +12,7 @@
 #include "services/operation/backup/record.h"
 #include "services/operation/backup/repository.h"
 #include "src/worker/text.h"
+#include "services/operation/backup/site_database.h"
 #include "src/base/log.h"
 #include "src/syntax/moment.h"
 #include "src/syntax/values.h"
@@ -26,6 +27,7 @@ static const char jq_program[] =
 	"([.id, .time, .summary.total_bytes_processed // 0, .summary.total_files_processed // 0, "
 	"  (.tags | map(select(startswith(\"since:\")))[0][6:] // 0), "
 	"  any(.tags[]; . == \"database\"), any(.tags[]; . == \"incomplete\"), "
+	"  \",\" + (.tags | map(select(startswith(\"extra:\"))[6:]) | join(\",\")) + \",\", "
 	"  (.excludes // [] | join(\"\\n\") | split(\"\\ufffd\") | join(\"?\"))] "
 	" | map(tostring) | join(\" \")), \"\\u0000\"";
 
@@ -33,13 +35,16 @@ static bool parse(char *id, struct snapshot *snapshot)
 {
 	char *time = text_split(id), *bytes = text_split(time), *files = text_split(bytes),
 	     *since = text_split(files), *database = text_split(since),
-	     *incomplete = text_split(database), *excluded = text_split(incomplete);
+	     *incomplete = text_split(database), *extra = text_split(incomplete),
+	     *excluded = text_split(extra);
 	struct moment moment;
 
-	if (id[strspn(id, SMALL_ALPHANUMERIC)] || !moment_parse(time, 0, &moment))
+	if (id[strspn(id, SMALL_ALPHANUMERIC)] || extra[strspn(extra, ALPHANUMERIC ",_-")] ||
+	    !moment_parse(time, 0, &moment))
 		return false;
 	snapshot->id = task_text("%s", id);
 	snapshot->excluded = task_text("%s", excluded);
+	snapshot->extra = task_text("%s", extra);
 	snapshot->time = moment.first;
 	snapshot->since = strtoll(since, NULL, 10);
 	snapshot->bytes = strtoull(bytes, NULL, 10);
@@ -205,17 +210,30 @@ void snapshot_fetch_files(const struct cluster *cluster, const struct snapshot *
 	task_write(list, exclude_below(snapshot->excluded, directory), 0600);
 }
 
-void snapshot_fetch_dump(const struct cluster *cluster, const struct snapshot *snapshot,
-			 const char *path)
+static void fetch_file(const struct cluster *cluster, const struct snapshot *snapshot,
+		       const char *stored, const char *path)
 {
-	struct restic restic = {
-		{"dump", "--no-lock", snapshot->id, task_text(DUMP_PATH, snapshot->site)},
-		.site = snapshot->repository,
-		.limited = snapshot->is_trial && snapshot->repository,
-		.output = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
+	struct restic restic = {{"dump", "--no-lock", snapshot->id, stored},
+				.site = snapshot->repository,
+				.limited = snapshot->is_trial && snapshot->repository,
+				.output =
+					open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
 
 	if (restic.output < 0)
 		fatal("create %s", path);
 	restic_run(cluster, &restic);
 	close(restic.output);
+}
+
+void snapshot_fetch_dump(const struct cluster *cluster, const struct snapshot *snapshot,
+			 const char *path)
+{
+	const char *stored = task_text(DUMP_PATH, snapshot->site), *name = NULL;
+
+	fetch_file(cluster, snapshot, stored, path);
+	for (char *list = task_text("%s", snapshot->extra); (name = strtok_r(list, ",", &list));) {
+		task_make(task_text("%s" EXTRA_DUMPS, path), 0700, 0);
+		fetch_file(cluster, snapshot, task_text("%s" EXTRA_DUMPS "/%s", stored, name),
+			   task_text("%s" EXTRA_DUMPS "/%s", path, name));
+	}
 }

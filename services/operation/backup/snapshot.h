@@ -3,6 +3,7 @@
  *
  *   site:NAME    has /data/NAME
  *   database     also has /data/.backup/NAME.sql.gz
+ *   extra:DB     also has /data/.backup/NAME.sql.gz.extra/DB
  *   incomplete   its job has failed
  *   since:TIME   the site was added after that purge of its name (purged.h)
  *   cluster      has certificates, SSH host key, purges, users' services and profiles, and
@@ -20,6 +21,7 @@ struct snapshot {
 	const char *id, *site;	/* site "": of the cluster */
 	const char *repository; /* `site` of a struct restic */
 	const char *excluded;	/* a list (exclude.h), from the root directory */
+	const char *extra;	/* its extra databases, with commas around them */
 	time_t time, since;
 	uint64_t bytes, files;
 	bool database, incomplete;
@@ -46,6 +48,7 @@ struct snapshot snapshot_find(const struct cluster *cluster, const struct reques
  */
 void snapshot_fetch_files(const struct cluster *cluster, const struct snapshot *snapshot,
 			  const char *directory, const char *only, const char *next);
+/* With the extra ones (site_database.h). */
 void snapshot_fetch_dump(const struct cluster *cluster, const struct snapshot *snapshot,
 			 const char *path);
 

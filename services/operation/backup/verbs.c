@@ -9,6 +9,7 @@
 #include "services/operation/site/cmd_site.h"
 #include "src/clusterfile/current.h"
 #include "services/operation/site/site_edit.h"
+#include "services/sites/database/feature.h"
 #include "services/sites/share-files/upload.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
@@ -21,7 +22,7 @@
 /* What belongs to the live site alone. */
 #define NOT_CLONED                                                                                \
 	"address user port short-name suspended names redirect cron mail mail-from seed warm-up " \
-	"hsts"
+	"hsts host-root database-names"
 #define CLONE_KEYS "mail = none\nheader = X-Robots-Tag: noindex, nofollow\nsuspended = empty\n"
 
 static int send_request(const struct client_options *options, struct request *request)
@@ -158,7 +159,8 @@ static const char *add_clone(struct arena *arena, const struct client_options *o
 		keys = site_edit_keys(arena, text, source->section, NOT_CLONED " header");
 	const char *added = cmd_site_add(arena, cluster, text,
 					 &(struct new_site){.host = options->argument[2]});
-	return keys && added ? task_text("%s%s" CLONE_KEYS, added, keys) : NULL;
+	const char *names = database_site(source)->extra.count ? "database-names = private\n" : "";
+	return keys && added ? task_text("%s%s%s" CLONE_KEYS, added, keys, names) : NULL;
 }
 
 int cmd_site_clone(int argc, char **argv)

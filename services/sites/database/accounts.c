@@ -50,6 +50,7 @@ int accounts_find(struct client *client, struct site_accounts *accounts, int sto
 	for (size_t i = 0; answered > 0 && i < accounts->count; i++) {
 		name_choose(accounts->site[i], accounts->portable, &names, accounts->name[i]);
 		accounts->is_new[i] = !name_set_has(&names.databases, accounts->name[i]);
+		accounts->is_taken[i] = name_set_has(&names.extra, accounts->name[i]);
 		*all &= !accounts->is_new[i];
 	}
 	server_names_free(&names);
@@ -107,6 +108,8 @@ int accounts_create(struct client *client, const struct site_accounts *accounts,
 	sodium_memzero(&identity, sizeof(identity));
 	int answered = find_complete(client, accounts, password, stop, &complete);
 	for (size_t i = 0; answered > 0 && i < accounts->count; i++) {
+		if (accounts->is_taken[i])
+			continue;
 		/* Release 1.2.0 gave a site called "mysql" the server's own database. */
 		if (!database_may_have_site_name(accounts->site[i]))
 			fprintf(client->to, "DROP USER IF EXISTS '%s'@'%%';\n", accounts->site[i]);

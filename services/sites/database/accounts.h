@@ -17,10 +17,11 @@ struct site_accounts {
 	size_t count;  /* at most CLUSTER_SHARES_MAX */
 	bool portable; /* new ones get portable names (name.h) */
 	char name[CLUSTER_SHARES_MAX][DATABASE_NAME_BYTES];
-	bool is_new[CLUSTER_SHARES_MAX]; /* it had no database */
+	bool is_new[CLUSTER_SHARES_MAX];   /* it had no database */
+	bool is_taken[CLUSTER_SHARES_MAX]; /* NAME_TAKEN: it gets nothing */
 };
 
-/* Fills in `name` and `is_new`. `all`: whether each site has its database. Returns as client_answer(). */
+/* Fills in the arrays. `all`: whether each site has its database. Returns as client_answer(). */
 int accounts_find(struct client *client, struct site_accounts *accounts, int stop, bool *all);
 /* Creates what is missing, and sets each password (database/credentials.h). Returns likewise. */
 int accounts_create(struct client *client, const struct site_accounts *accounts, int stop);

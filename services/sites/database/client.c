@@ -52,7 +52,7 @@ int client_open(struct client *client, const char *socket)
 
 int client_open_for(struct client *client, const struct database *database)
 {
-	return database->host ? open_client(client, "host", database->host, database->name)
+	return database->host ? open_client(client, "host", database->host, database_user(database))
 			      : client_open(client, database->socket);
 }
 

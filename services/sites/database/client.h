@@ -17,13 +17,19 @@
 /* The first arguments of each client. By default it refuses a server without TLS. */
 #define CLIENT_OPTIONS "--no-defaults", "--skip-ssl"
 
-/* A database, and the way to it. Its user has the same name. */
+/* A database, and the way to it. */
 struct database {
 	const char *name;
+	const char *user;     /* NULL: it has the same name */
 	const char *password; /* needed only to load */
 	const char *socket;
 	const char *host; /* in place of `socket`: the caller is the site, and has $MYSQL_PWD */
 };
+
+static inline const char *database_user(const struct database *database)
+{
+	return database->user ? database->user : database->name;
+}
 
 struct client {
 	pid_t pid;

@@ -13,6 +13,7 @@
 #include "services/sites/database/cmd_upgrade.h"
 #include "services/sites/database/credentials.h"
 #include "services/sites/database/dump.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/load.h"
 #include "services/sites/database/name.h"
@@ -79,16 +80,17 @@ static int list(bool json)
 	return answered > 0 ? EXIT_FINE : EXIT_NO;
 }
 
-static int load(const char *site, const char *name, const struct client_options *options)
+static int load(const char *site, const char *extra, struct database database,
+		const struct client_options *options)
 {
 	const char *file = options->arguments > 2 ? options->argument[2] : NULL;
 	struct node_identity identity;
 	char password[DATABASE_PASSWORD_BYTES];
-	struct load_request request = {
-		.site = site,
-		.database = {.name = name, .password = password, .socket = CLIENT_SOCKET},
-		.file = file,
-		.force = options->force};
+	struct load_request request = {.site = site,
+				       .extra = extra,
+				       .database = database,
+				       .file = file,
+				       .force = options->force};
 
 	if (!load_take_back(&request, options->back, options->as_of))
 		return usage_error("database",
@@ -100,6 +102,7 @@ static int load(const char *site, const char *name, const struct client_options 
 	worker_load_identity(&identity);
 	database_password(database_secrets(&identity.secrets)->key, site, password);
 	sodium_memzero(&identity, sizeof(identity));
+	request.database.password = password;
 	const int result = load_database(&request);
 	sodium_memzero(password, sizeof(password));
 	return result < 0 ? EXIT_NO : EXIT_FINE;
@@ -153,6 +156,18 @@ static int show_access(const char *site, bool json)
 	return EXIT_FINE;
 }
 
+/* A site that was just added may not have it yet. */
+static int select_extra(const char *site, const char *extra, struct database *database)
+{
+	struct worker_context context;
+
+	worker_load(&context);
+	const struct cluster_share *share = cluster_find_share(context.cluster, site);
+	if (share)
+		extra_await(share, database);
+	return extra_select(database, extra);
+}
+
 int cmd_database(int argc, char **argv)
 {
 	struct client_options options;
@@ -160,10 +175,11 @@ int cmd_database(int argc, char **argv)
 	if (client_options(argc, argv, 0, 3, &options) < 0)
 		return EXIT_USAGE;
 	const char *verb = options.arguments > 0 ? options.argument[0] : "";
-	const char *site = options.arguments > 1 ? options.argument[1] : NULL;
+	char *extra = options.arguments > 1 ? strdupa(options.argument[1]) : NULL;
+	const char *site = strsep(&extra, "/");
 	const bool dumps = site && options.arguments == 2 && strcmp(verb, "dump") == 0;
 
-	const bool asks = site && options.arguments == 2 && strcmp(verb, "access") == 0;
+	const bool asks = site && !extra && options.arguments == 2 && strcmp(verb, "access") == 0;
 
 	if (!site && strcmp(verb, "upgrade") == 0)
 		return server_is_here() ? cmd_database_upgrade(&options) : EXIT_NO;
@@ -182,10 +198,12 @@ int cmd_database(int argc, char **argv)
 	if (!*verb)
 		return list(options.json);
 	char name[DATABASE_NAME_BYTES];
-	if (name_of_database(CLIENT_SOCKET, site, name) < 0)
+	struct database database = {.name = name, .socket = CLIENT_SOCKET};
+	if (name_of_database(CLIENT_SOCKET, site, name) < 0 ||
+	    (extra && select_extra(site, extra, &database) < 0))
 		return EXIT_NO;
 	if (!dumps)
-		return load(site, name, &options);
+		return load(site, extra, database, &options);
 	answer_is_whole();
-	return dump_print(&(struct database){.name = name, .socket = CLIENT_SOCKET}, 1) < 0;
+	return dump_print(&database, 1) < 0;
 }

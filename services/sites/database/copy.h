@@ -10,9 +10,10 @@
 
 #include "services/sites/database/dump.h"
 
-#define COPY_FOLDER ".before-load" /* beside the sites; an owner's is in the site's DUMP_FOLDER */
-#define COPY_LATEST ((time_t)1 << 36)
-#define COPY_KEPT_S ((time_t)7 * 86400)
+#define COPY_FOLDER  ".before-load" /* beside the sites; an owner's is in the site's DUMP_FOLDER */
+#define COPY_OF_SITE "+"	    /* for an extra database, `site` is NAME+SITE */
+#define COPY_LATEST  ((time_t)1 << 36)
+#define COPY_KEPT_S  ((time_t)7 * 86400)
 
 /* Suffixes besides DUMP_SUFFIX. */
 #define COPY_FAILED	".failed.gz" /* what a failed load had left */

@@ -1,6 +1,7 @@
 #include "services/sites/database/credentials.h"
 
 #include <arpa/inet.h>
+#include <fnmatch.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,25 +16,25 @@ _Static_assert(sodium_base64_ENCODED_LEN(HASH_BYTES, sodium_base64_VARIANT_URLSA
 #define DIGITS	     "0123456789"
 #define SUFFIX_BYTES 9 /* of the hash in a name: too many to find a domain with another's name */
 
-static bool is_reserved(const char *name)
+bool database_name_is_reserved(const char *name)
 {
-	static const char *const reserved[] = {"mysql",
-					       "sys",
-					       "root",
-					       "public",
-					       "information_schema",
-					       "performance_schema",
-					       "event_scheduler"};
+	static const char *const reserved[] = {
+		"mysql", "sys", "root", "public", "information_schema", "performance_schema",
+		"event_scheduler",
+		/* A directory in place of these files keeps the server from starting. */
+		"ibdata1", "ibtmp1", "ib_logfile[0-9]", "ib_logfile10[01]", "ib_buffer_pool",
+		"undo[01][0-9][0-9]", "aria_log_control", "mysql_upgrade_info",
+		"mariadb_upgrade_info"};
 
 	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
-		if (strcmp(name, reserved[i]) == 0)
+		if (fnmatch(reserved[i], name, FNM_CASEFOLD) == 0)
 			return true;
 	return false;
 }
 
 bool database_may_have_site_name(const char *site)
 {
-	return !is_reserved(site);
+	return !database_name_is_reserved(site);
 }
 
 /* A dot becomes one underscore, a hyphen two. That is reversible unless a dot has one of them
@@ -53,7 +54,7 @@ static bool spell_name(const char *site, char name[DATABASE_NAME_BYTES])
 		used += length;
 	}
 	name[used] = '\0';
-	return !is_reserved(name);
+	return !database_name_is_reserved(name);
 }
 
 void database_portable_name(const char *site, char name[DATABASE_NAME_BYTES])

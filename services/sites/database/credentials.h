@@ -23,6 +23,8 @@
  * the same. my-shop.example.org gets my__shop_example_org.
  */
 void database_portable_name(const char *site, char name[DATABASE_NAME_BYTES]);
+/* The server has a database, a user or a file of that name. Case is ignored. */
+bool database_name_is_reserved(const char *name);
 /* False for "mysql" and the like: the server has a database or user of that name. */
 bool database_may_have_site_name(const char *site);
 

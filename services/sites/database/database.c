@@ -12,6 +12,8 @@
  *                         looks after the server at SOCKET and the sites' databases (tend.h)
  *   limits SOCKET DIR     holds the sites to their limits (watch.h)
  *   tables SOCKET DIR     loads the time zones, and converts tables to InnoDB (tables.h)
+ *   extra SOCKET          creates the extra databases and users (extra.h)
+ *   relay SITE WORD…      on a php node: is `localhost` for them (relay.h)
  *   name SHARE SITE USER  on a php node: tells the site's pages the name of its database (name.h)
  */
 #include <dirent.h>
@@ -28,9 +30,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/lock.h"
 #include "services/sites/database/name.h"
+#include "services/sites/database/relay.h"
 #include "services/sites/database/reserve.h"
 #include "services/sites/database/sizes.h"
 #include "services/sites/database/tables.h"
@@ -261,11 +265,15 @@ int database_worker(int argc, char **argv)
 		return watch(argv[2], argv[3]) < 0;
 	if (argc == 4 && strcmp(verb, "tables") == 0)
 		tables_maintain(argv[2], argv[3]);
+	if (argc == 3 && strcmp(verb, "extra") == 0)
+		extra_create_all(argv[2]);
+	if (argc >= 4 && strcmp(verb, "relay") == 0)
+		return relay_serve(argv + 2, (size_t)argc - 2);
 	if (argc == 5 && strcmp(verb, "name") == 0 && number_in(argv[4], 1, INT32_MAX, &user))
 		return name_follow(argv[2], argv[3], (uid_t)user) < 0;
 	log_warnx("expected place DIR USER, leave, serve LOCK DIR SETTINGS [OPTION…], tend "
-		  "[--portable-names] SOCKET DATA SITE…, limits SOCKET DIR, tables SOCKET DIR or "
-		  "name SHARE SITE USER; "
+		  "[--portable-names] SOCKET DATA SITE…, limits SOCKET DIR, tables SOCKET DIR, "
+		  "extra SOCKET, relay SITE WORD… or name SHARE SITE USER; "
 		  "found \"%s\"",
 		  verb);
 	return 2;

@@ -11,6 +11,7 @@
 
 #include "services/sites/database/dump.h"
 #include "services/sites/database/dump_filter.h"
+#include "services/sites/database/extra.h"
 #include "src/base/log.h"
 #include "src/site/served.h"
 
@@ -82,21 +83,21 @@ static int make_folder(int top, const char *site, uid_t user)
 	return folder;
 }
 
-static bool is_dump(const char *name)
+static bool is_dump(const char *name, const char *suffix)
 {
-	return strspn(name, "0123456789-") == DAY_LENGTH &&
-	       strcmp(name + DAY_LENGTH, DUMP_SUFFIX) == 0;
+	return strspn(name, "0123456789-") == DAY_LENGTH && strcmp(name + DAY_LENGTH, suffix) == 0;
 }
 
 /* The names sort by their day. */
-static void remove_old(int folder, time_t now)
+static void remove_old(int folder, const char *suffix, time_t now)
 {
 	char oldest[NAME_MAX];
-	DIR *dir = fdopendir(dup(folder));
+	DIR *dir = fdopendir(openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
 	name_of(now - (DUMPS_KEPT - 1) * DAY_S, oldest);
 	for (struct dirent *entry; dir && (entry = readdir(dir));)
-		if (is_dump(entry->d_name) && strcmp(entry->d_name, oldest) < 0 &&
+		if (is_dump(entry->d_name, suffix) &&
+		    strncmp(entry->d_name, oldest, DAY_LENGTH) < 0 &&
 		    unlinkat(folder, entry->d_name, 0) < 0)
 			log_warn("remove %s", entry->d_name);
 	if (dir)
@@ -104,30 +105,46 @@ static void remove_old(int folder, time_t now)
 }
 
 /* The file is the site's before its first byte, so it counts against the site's quota. */
-static int add(int folder, uid_t user, const char *database, const char *socket, time_t now)
+static int add(int folder, uid_t user, const struct database *database, const char *extra,
+	       time_t now)
 {
 	char name[NAME_MAX];
 
 	name_of(now, name);
+	if (extra)
+		snprintf(name + DAY_LENGTH, sizeof(name) - DAY_LENGTH, ".%s" DUMP_SUFFIX, extra);
 	unlinkat(folder, DRAFT, 0);
 	const int fd =
 		openat(folder, DRAFT, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	bool good = fd >= 0 && fchown(fd, user, user) == 0;
 	if (!good)
 		log_warn("create " DUMP_FOLDER "/" DRAFT);
-	good = good && dump_write(&(struct database){.name = database, .socket = socket},
-				  DUMP_NIGHTLY_MARK ";\n", fd) == 0;
+	good = good && dump_write(database, DUMP_NIGHTLY_MARK ";\n", fd) == 0;
 	if (good && (renameat(folder, DRAFT, folder, name) < 0 || fsync(folder) < 0)) {
 		log_warn("rename " DUMP_FOLDER "/" DRAFT " to %s", name);
 		good = false;
 	}
 	if (good)
-		remove_old(folder, now);
+		remove_old(folder, name + DAY_LENGTH, now);
 	else
 		unlinkat(folder, DRAFT, 0);
 	if (fd >= 0)
 		close(fd);
 	return good ? 0 : -1;
+}
+
+/* The main database comes last, because its file means that the night is done. */
+static int add_all(int folder, uid_t user, const struct database *own, time_t now)
+{
+	static struct extra_list list;
+	int result = extra_ask(&list, own);
+
+	for (const struct extra_database *one = list.all; one < list.all + list.count; one++) {
+		const struct database database = {.name = one->in_server, .socket = own->socket};
+		if (one->exists && add(folder, user, &database, one->name, now) < 0)
+			result = -1;
+	}
+	return add(folder, user, own, NULL, now) < 0 ? -1 : result;
 }
 
 int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
@@ -142,7 +159,8 @@ int dump_folder_add(const char *data, const char *site, const char *database, co
 	if (folder < 0) {
 		log_warn("open %s/%s/" DUMP_FOLDER, data, site);
 	} else {
-		result = add(folder, owner.st_uid, database, socket, now);
+		result = add_all(folder, owner.st_uid,
+				 &(struct database){.name = database, .socket = socket}, now);
 		close(folder);
 	}
 	if (top >= 0)

@@ -1,6 +1,7 @@
 /*
- * A site's nightly dumps, SITE/.database/YYYY-MM-DD.sql.gz, kept for a week. The writer is root and
- * the site can change the folder at any time: no link is followed and no existing file is opened.
+ * A site's nightly dumps, SITE/.database/YYYY-MM-DD.sql.gz, kept for a week. Those of an extra
+ * database end with .NAME.sql.gz. The writer is root and the site can change the folder at any time:
+ * no link is followed and no existing file is opened.
  * `data` is the directory of the sites.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_FOLDER_H
@@ -14,7 +15,7 @@ bool dump_folder_is_due(const char *data, const char *site, time_t now);
 /* The seconds until the next night's dumps are due. */
 time_t dump_folder_until_night(time_t now);
 
-/* Writes that dump as a file of the site's user, then removes the old ones. -1 with a message
+/* Writes those dumps as files of the site's user, then removes the old ones. -1 with a message
  * printed: the older dumps are all still there. */
 int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
 		    time_t now);

@@ -140,7 +140,7 @@ static bool step(struct nightly *nightly)
 		if (!next)
 			break;
 		next->next_ms = now_ms + MAX(CHECK_MS, turn_ms(nightly->count));
-		if (dump_folder_is_due(nightly->data, next->name, now)) {
+		if (next->reason[0] || dump_folder_is_due(nightly->data, next->name, now)) {
 			start(nightly, next, now_ms);
 			return true;
 		}

@@ -21,7 +21,7 @@ int facts_ask(struct database_facts *facts, const struct database *database)
 
 	if (client_open_for(&client, database) < 0)
 		return -1;
-	fprintf(client.to, ASK, database->name, database->name);
+	fprintf(client.to, ASK, database->name, database_user(database));
 	const int answered = client_answer(&client, line, sizeof(line), -1, -1);
 	client_close(&client);
 	for (size_t i = 0; i < FIELDS; i++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "services/sites/database/credentials.h"
+#include "services/sites/database/extra_keys.h"
 #include "services/sites/database/limits.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
@@ -39,6 +40,13 @@ static const struct key top_keys[] = {
 static const struct key site_keys[] = {
 	{"database", "`no`", "`yes` gives the site a MariaDB database", 0, KIND_BOOL,
 	 .at = AT(enabled)},
+	{"databases", "none", "names of extra databases, at `localhost`; implies `database`",
+	 REPEATS | COMMAS, .set = extra_set_databases},
+	{"database-user", "none", "user of the extra databases: `NAME HASH [DATABASE...]`", REPEATS,
+	 .set = extra_set_user},
+	{"database-names", "`global`",
+	 "`private`: other sites may have extra databases of the same names", 0, KIND_EITHER,
+	 .at = AT(private_names), .words = "global private"},
 	{"database-size", "`quota`, or `1G`", "size limit of the site's database, 1M or more", 0,
 	 KIND_SIZE, .at = AT(limits.size_bytes), .least = 1ll << 20, .most = 1ll << 50},
 	{"database-connections", "`100` or more",
@@ -73,6 +81,7 @@ static void resolve(struct parser *parser)
 
 	if (server)
 		server->database = true;
+	extra_resolve(parser);
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *site = &cluster->share[i];
 		if (server && site->address == server)
@@ -142,9 +151,12 @@ static bool read_environment(struct expansion *e)
 	return good;
 }
 
-/* The service that tells the site's pages the name of their database. */
+/* The services that the site's pages need for their databases. */
 static bool read_name_service(struct expansion *e)
 {
+	if (database_site(e->site)->extra.count > 0 &&
+	    !variable_add(e, arena_printf(e->arena, "database-relay@%s", e->site->name)))
+		return false;
 	return !has_database(e->site) ||
 	       variable_add(e, arena_printf(e->arena, "database-name@%s", e->site->name));
 }
@@ -154,6 +166,9 @@ static const struct variable variables[] = {
 	{"shares.database", OF_CLUSTER, FORM_LIST, .read = read_sites},
 	{"share.database", OF_SITE, FORM_LIST, .read = read_environment},
 	{"share.database-service", OF_SITE, FORM_LIST, .read = read_name_service},
+	{"share.localhost", OF_SITE, FORM_LIST, .read = extra_read_localhost},
+	{"share.database-relay", OF_SITE, FORM_LIST, .read = extra_read_relay},
+	{"share.database-relay-words", OF_SITE, FORM_LIST, .read = extra_read_relay_words},
 	{"share.database-sockets", OF_SITE, FORM_VALUE, .read = read_sockets},
 	{0},
 };
@@ -163,12 +178,14 @@ static const struct verb verbs[] = {
 	 .node = "data", .service = "database-tend"},
 	{"database", cmd_database, "access SITE", "show a database's address and password",
 	 .role = VERB_ADMIN, .node = "data", .service = "database-place"},
-	{"database", cmd_database, "dump SITE", "write a dump to standard output",
+	{"database", cmd_database, "dump SITE[/NAME]", "write a dump to standard output",
 	 .role = VERB_ADMIN, .node = "data", .service = "database-tend", .spread = VERB_ONCE},
-	{"database", cmd_database, "load SITE [FILE] [--force]", "load a dump into a database",
-	 .role = VERB_ADMIN, .node = "data", .service = "database-tend", .spread = VERB_ONCE},
-	{"database", cmd_database, "load SITE --back [--as-of=TIME] [--force]", "undo a load",
-	 .role = VERB_ADMIN, .node = "data", .service = "database-tend", .spread = VERB_ONCE},
+	{"database", cmd_database, "load SITE[/NAME] [FILE] [--force]",
+	 "load a dump into a database", .role = VERB_ADMIN, .node = "data",
+	 .service = "database-tend", .spread = VERB_ONCE},
+	{"database", cmd_database, "load SITE[/NAME] --back [--as-of=TIME] [--force]",
+	 "undo a load", .role = VERB_ADMIN, .node = "data", .service = "database-tend",
+	 .spread = VERB_ONCE},
 	{"database", cmd_database, "upgrade [--yes]", "upgrade to the image's newest MariaDB",
 	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
 	{0},

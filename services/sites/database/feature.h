@@ -12,8 +12,18 @@ struct database_limits {
 	uint32_t connections, cpus, time_ms;
 };
 
+/* A line `database-user`. */
+struct extra_user {
+	const char *name, *hash;
+	struct words databases; /* none: all extra ones */
+	int line;
+	const struct extra_user *next;
+};
+
 struct database_site {
-	bool enabled;
+	bool enabled, private_names;
+	struct words extra; /* extra.h */
+	const struct extra_user *users;
 	struct database_limits limits;
 };
 

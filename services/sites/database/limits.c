@@ -172,7 +172,9 @@ static enum excess judge_session(const struct server_view *view, const struct se
 	const uint64_t age_ms = MAX(s->running ? s->statement_ms : 0,
 				    s->trial == TRIAL_OF_ROOT ? 0 : s->transaction_ms);
 
-	if ((s->event || s->trial == TRIAL_OF_OWNER) && count > site->limits.connections)
+	/* The server itself counts only the connections of one account. */
+	if ((s->event || s->trial == TRIAL_OF_OWNER || (site->has_extra && !s->local)) &&
+	    count > site->limits.connections)
 		return EXCESS_CONNECTIONS;
 	if (age_ms > site->limits.time_ms && (!s->local || s->trial))
 		return EXCESS_TIME;

@@ -13,6 +13,8 @@
  * 6. The sessions of a trial (scratch.h) count as the site's, also while it is suspended.
  * 7. An owner can borrow one scratch database at a time. It counts as temporary data, and is the
  *    first to go. If it cannot be dropped, it counts for the site's size.
+ * 8. Extra databases and users (extra.h) count for their site, and have the privileges of its main
+ *    account.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H
@@ -65,6 +67,8 @@ struct watched_site {
 	char name[DATABASE_NAME_BYTES]; /* "": it has no account yet */
 	unsigned granted;		/* MAY_… */
 	uint32_t granted_connections, events;
+	bool has_extra, extra_differs; /* a grant or an account differs from the main one */
+	unsigned extra_granted;	       /* by any of those grants */
 	uint64_t table_bytes, program_bytes, temporary_bytes;
 	bool rests;   /* on all php nodes */
 	bool partial; /* table_bytes lacks files that are not measured yet */
@@ -94,6 +98,11 @@ struct session {
 	bool kill; /* verdict */
 };
 
+struct watched_extra {
+	char name[65];
+	struct watched_site *site; /* NULL: it was purged */
+};
+
 struct server_view {
 	struct database_limits default_limits;
 	uint64_t now_ms;
@@ -103,8 +112,9 @@ struct server_view {
 	bool no_temporary_tables;			 /* kept by limits_judge(), as the next */
 	uint64_t flood_until_ms;
 	bool trial_has_events; /* enabled ones */
-	size_t site_count, session_count;
+	size_t site_count, extra_count, session_count;
 	struct watched_site site[WATCHED_MAX];
+	struct watched_extra extra[WATCHED_MAX];
 	struct session session[SESSIONS_MAX];
 };
 

@@ -25,7 +25,7 @@ struct load {
 	const struct load_request *request;
 	struct database_facts facts;
 	struct load_file input;
-	char copies[PATH_MAX / 2];
+	char copies[PATH_MAX / 2], label[NAME_MAX]; /* their folder, and their `site` (copy.h) */
 	struct saved first, second;
 };
 
@@ -56,15 +56,18 @@ static void name_way_back(const struct load_request *request, const char *before
 	char text[MOMENT_BYTES];
 
 	if (copied)
-		log_info("to return to the state before %s: %s%s --back --as-of=%s", before,
+		log_info("to return to the state before %s: %s%s%s%s --back --as-of=%s", before,
 			 is_owner ? "database load" : "supervisor database load ",
-			 is_owner ? "" : request->site, moment_text(copied, text));
+			 is_owner ? "" : request->site,
+			 !request->extra ? ""
+			 : is_owner	 ? " "
+					 : "/",
+			 request->extra ? request->extra : "", moment_text(copied, text));
 }
 
 static time_t find_unfinished(const struct load *load, time_t until, char path[PATH_MAX])
 {
-	const time_t copied =
-		copy_find(load->copies, load->request->site, COPY_UNFINISHED, until, path);
+	const time_t copied = copy_find(load->copies, load->label, COPY_UNFINISHED, until, path);
 
 	if (copied)
 		path[strlen(path) - strlen(COPY_PIN)] = '\0';
@@ -79,7 +82,7 @@ static bool check(struct load *load)
 	for (time_t at = COPY_LATEST; (at = find_unfinished(load, at - 1, earlier));)
 		name_way_back(request, "an earlier load that has not ended", at);
 	if (request->back &&
-	    !copy_find(load->copies, request->site, DUMP_SUFFIX, request->back, earlier)) {
+	    !copy_find(load->copies, load->label, DUMP_SUFFIX, request->back, earlier)) {
 		log_warnx("found no copy of such a load in %s; they are kept for a week",
 			  load->copies);
 		return false;
@@ -101,7 +104,7 @@ static bool save_copy(struct load *load, struct saved *copy)
 	const struct load_request *request = load->request;
 
 	copy->time =
-		copy_keep(&request->database, load->copies, request->site, DUMP_SUFFIX, copy->path);
+		copy_keep(&request->database, load->copies, load->label, DUMP_SUFFIX, copy->path);
 	if (copy->time)
 		return true;
 	log_warnx("the database cannot be saved first; --force loads without a copy");
@@ -210,7 +213,7 @@ static bool undo(struct load *load)
 	struct load_file copy;
 
 	if (!may_undo(load) ||
-	    !copy_keep(&request->database, load->copies, request->site, COPY_FAILED, failed))
+	    !copy_keep(&request->database, load->copies, load->label, COPY_FAILED, failed))
 		return false;
 	log_info("undoing the load; what the site has written meanwhile is kept in %s", failed);
 	load->input.failed_line = 0;
@@ -285,6 +288,8 @@ int load_database(const struct load_request *request)
 	struct load load = {.request = request, .input.fd = -1};
 	int result = -1;
 
+	snprintf(load.label, sizeof(load.label), "%s%s%s", request->extra ? request->extra : "",
+		 request->extra ? COPY_OF_SITE : "", request->site);
 	if (find_database(&load) && check(&load) && (request->force || rehearse(&load)) &&
 	    save_copy(&load, &load.second) &&
 	    (!load.second.time || copy_pin(load.copies, load.second.path) == 0))

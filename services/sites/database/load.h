@@ -19,7 +19,7 @@
 #include "services/sites/database/client.h"
 
 struct load_request {
-	const char *site;
+	const char *site, *extra; /* `extra` NULL: its main database */
 	struct database database; /* with `host`, the working directory is the site's */
 	const char *file;	  /* plain or gzip; NULL: standard input */
 	time_t back;		  /* in place of `file`: the last copy up to this time */

@@ -116,12 +116,12 @@ static pid_t start_client(const struct pass *pass, int in, int out, int messages
 					database->host ? "--host" : "--socket",
 					database->host ? database->host : database->socket,
 					"--user",
-					database->name,
+					database_user(database),
 					database->name,
 					NULL};
 
 	if (pass->flags & (LOAD_SUSPENDED | LOAD_HAS_ROLE))
-		snprintf(role, sizeof(role), ", ROLE `" LOAD_ROLE "%s`", database->name);
+		snprintf(role, sizeof(role), ", ROLE `" LOAD_ROLE "%s`", database_user(database));
 	/* Strict mode refuses wide tables that the old server had. A site's limit for one statement
 	 * is for its pages. Our dumped rows were in their table, whatever its CHECK says. */
 	snprintf(settings, sizeof(settings),
@@ -248,9 +248,9 @@ static bool run_programs(struct pass *pass)
 int load_file_run(struct load_file *file, const struct database *database, unsigned flags)
 {
 	struct pass pass = {.file = file, .database = database, .flags = flags};
-	const char *name = database->name;
+	const char *name = database_user(database);
 
-	file->filter.database = name;
+	file->filter.database = database->name;
 	file->connected = file->incomplete = false;
 	if (flags & LOAD_ONLY_DROPS)
 		return run_strictly(&pass, DUMP_DROPS) ? 0 : -1;
@@ -260,7 +260,7 @@ int load_file_run(struct load_file *file, const struct database *database, unsig
 			   "CREATE ROLE IF NOT EXISTS `" LOAD_ROLE "%s`//\n"
 			   "GRANT EVENT ON %s TO `" LOAD_ROLE "%s`//\n"
 			   "GRANT `" LOAD_ROLE "%s` TO '%s'//\n",
-			   name, accounts_scope(name).text, name, name, name) < 0)
+			   name, accounts_scope(database->name).text, name, name, name) < 0)
 		return -1;
 	const bool loaded = file->filter.is_own
 				    ? run_strictly(&pass, DUMP_TABLES) && run_programs(&pass)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "services/sites/database/dump.h"
+#include "services/sites/database/extra.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
@@ -20,11 +21,16 @@
 #define NAME_DRAFT   "name.new"
 #define SHARES	     "/data"
 #define ENVIRONMENTS "/run/database-names"
+#define EXTRA_NAMES              \
+	"SELECT " EXTRA_DATABASE \
+	" FROM mysql.db WHERE Host = '%' AND User <> '' AND " EXTRA_DATABASE " <> User"
 
 int server_names_ask(struct server_names *names, struct client *client, int stop)
 {
 	*names = (struct server_names){0};
-	const int answered = name_set_ask(&names->users, client, NAME_USERS, stop);
+	int answered = name_set_ask(&names->users, client, NAME_USERS, stop);
+	if (answered > 0)
+		answered = name_set_ask(&names->extra, client, EXTRA_NAMES, stop);
 	return answered > 0 ? name_set_ask(&names->databases, client, "SHOW DATABASES", stop)
 			    : answered;
 }
@@ -33,6 +39,7 @@ void server_names_free(struct server_names *names)
 {
 	name_set_free(&names->users);
 	name_set_free(&names->databases);
+	name_set_free(&names->extra);
 }
 
 void name_choose(const char *site, bool portable, const struct server_names *names,
@@ -55,8 +62,13 @@ int name_of_database(const char *socket, const char *site, char name[DATABASE_NA
 		return -1;
 	const int answered = server_names_ask(&names, &client, -1);
 	name_choose(site, true, &names, name);
+	const bool taken = name_set_has(&names.extra, name);
 	server_names_free(&names);
 	client_close(&client);
+	if (taken) {
+		log_warnx("%s: " NAME_TAKEN, site);
+		return NAME_IS_TAKEN;
+	}
 	if (answered <= 0)
 		log_warnx("%s: the server did not tell the name of its database", site);
 	return answered > 0 ? 0 : -1;

@@ -19,8 +19,12 @@
 /* A query for name_set_ask(). */
 #define NAME_USERS "SELECT User FROM mysql.global_priv WHERE Host = '%' AND User <> ''"
 
+#define NAME_TAKEN    "a removed site has a database of its name: purge that site"
+#define NAME_IS_TAKEN (-2)
+
 struct server_names {
 	struct name_set users, databases;
+	struct name_set extra; /* no site may take one of these as its main database (extra.h) */
 };
 
 /* Returns as client_answer(). Free them in any case. */
@@ -30,7 +34,7 @@ void server_names_free(struct server_names *names);
 /* A site without an account gets the portable name if `portable`. */
 void name_choose(const char *site, bool portable, const struct server_names *names,
 		 char name[DATABASE_NAME_BYTES]);
-/* Asks the server. -1 with a message printed. */
+/* Asks the server. -1 or NAME_IS_TAKEN with a message printed. */
 int name_of_database(const char *socket, const char *site, char name[DATABASE_NAME_BYTES]);
 
 /* Writes it into the share, unless it is there. `data`: the directory of the shares. -1 with errno.

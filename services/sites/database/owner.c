@@ -5,6 +5,7 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/dump.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/load.h"
 #include "src/base/log.h"
@@ -17,12 +18,15 @@ int site_database_worker(int argc, char **argv)
 						    .host = getenv("DB_HOST")}};
 	const struct database *database = &request.database;
 	const bool loads = argc >= 2 && strcmp(argv[1], "load") == 0;
-	bool valid = loads || (argc == 2 && strcmp(argv[1], "dump") == 0);
+	bool valid = loads || (argc >= 2 && strcmp(argv[1], "dump") == 0);
 	bool back = false;
 	const char *as_of = NULL;
 
 	for (int i = 2; i < argc; i++) {
-		if (strcmp(argv[i], "--force") == 0)
+		valid &= loads || argv[i][0] != '-';
+		if (argv[i][0] != '-' && !request.extra && !strpbrk(argv[i], "./"))
+			request.extra = argv[i];
+		else if (strcmp(argv[i], "--force") == 0)
 			request.force = true;
 		else if (strcmp(argv[i], "--back") == 0)
 			back = true;
@@ -33,7 +37,8 @@ int site_database_worker(int argc, char **argv)
 	}
 	if (!valid || !load_take_back(&request, back, as_of)) {
 		log_warnx("expected `database dump > FILE`, `database load [--force] < FILE` or "
-			  "`database load --back [--as-of=TIME]`");
+			  "`database load --back [--as-of=TIME]`, "
+			  "perhaps with the name of an extra database");
 		return 2;
 	}
 	if (!request.site || !database->host || !database->name || !database->password) {
@@ -41,5 +46,7 @@ int site_database_worker(int argc, char **argv)
 		return 1;
 	}
 	setenv("MYSQL_PWD", database->password, 1);
+	if (request.extra && extra_select(&request.database, request.extra) < 0)
+		return 1;
 	return (loads ? load_database(&request) : dump_print(database, STDOUT_FILENO)) < 0;
 }

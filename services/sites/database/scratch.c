@@ -139,7 +139,7 @@ static size_t try_as_root(const struct database *site, const char *data,
 
 	accounts_random_password(tag);
 	accounts_random_password(password);
-	snprintf(name.text, sizeof(name.text), OF_ROOT "%.16s_%s", tag, site->name);
+	snprintf(name.text, sizeof(name.text), OF_ROOT "%.16s_%s", tag, database_user(site));
 	scratch_sweep(site->socket);
 	if (!has_room(data) || client_open(&holder, site->socket) < 0)
 		return 0;
@@ -185,7 +185,7 @@ static size_t try_as_owner(const struct database *site, struct load_file *const 
 	      holder.to);
 	client_answer(&holder, line, sizeof(line), -1, -1);
 	const uint64_t borrower = strtoull(line, NULL, 10);
-	const struct scratch_name name = scratch_lent_name(site->name, borrower);
+	const struct scratch_name name = scratch_lent_name(database_user(site), borrower);
 	const struct database scratch = {
 		.name = name.text, .password = site->password, .host = site->host};
 	if (borrower)

@@ -3,20 +3,31 @@
 #include <string.h>
 
 #include "services/sites/database/accounts.h"
+#include "services/sites/database/extra.h"
 #include "src/base/log.h"
 
 /*
  * A session can set the password until it has ended, and must first roll its transaction back.
  * A client that is logging in only claims its user name. 1094: the session has just ended.
  */
-#define END_SESSIONS                                                                            \
-	"BEGIN NOT ATOMIC DECLARE seen, quiet INT DEFAULT 0; "                                  \
-	"DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; "                                         \
-	"WHILE quiet < 2 DO ALTER USER '%s' IDENTIFIED BY '%s'; SET seen = 0; "                 \
-	"FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE USER = BINARY '%s' AND " \
-	"(HOST = '%%' OR COMMAND NOT IN ('Connect', 'Change user'))) DO "                       \
-	"SET seen = 1; KILL s.ID; END FOR; "                                                    \
+#define END_SESSIONS                                                                 \
+	"BEGIN NOT ATOMIC DECLARE seen, quiet INT DEFAULT 0; "                       \
+	"DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; "                              \
+	"WHILE quiet < 2 DO ALTER USER '%s' IDENTIFIED BY '%s'; SET seen = 0; "      \
+	"FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE " EXTRA_OWNER \
+	" = BINARY '%s' AND "                                                        \
+	"(HOST = '%%' OR COMMAND NOT IN ('Connect', 'Change user'))) DO "            \
+	"SET seen = 1; KILL s.ID; END FOR; "                                         \
 	"SET quiet = IF(seen, 0, quiet + 1); DO SLEEP(seen / 3); END WHILE; END//\n"
+
+/* A locked account cannot log in, but is still a definer. */
+#define EXTRA_USERS(change)                                                         \
+	"FOR u IN (SELECT User FROM global_priv WHERE LOCATE('%s:', User) = 1) DO " \
+	"EXECUTE IMMEDIATE CONCAT('ALTER USER `', u.User, '` ACCOUNT " change "'); END FOR//\n"
+#define NO_EVENTS                                                                                  \
+	"FOR g IN (SELECT User, Db FROM db WHERE " EXTRA_OWNER " = '%s' AND Event_priv = 'Y') DO " \
+	"EXECUTE IMMEDIATE CONCAT('REVOKE EVENT ON `', g.Db, '`.* FROM `', g.User, '`'); END "     \
+	"FOR//\n"
 
 /* Without autocommit, LOCK TABLES also takes InnoDB's lock. 1205 is its timeout. */
 #define IS_LOCKED                                                                \
@@ -29,17 +40,17 @@
 
 int seize_database(const struct database *database)
 {
-	const char *name = database->name;
+	const char *name = database->name, *user = database_user(database);
 	const struct account_scope scope = accounts_scope(name);
 
 	/* GRANT ALL would let events start for a moment. */
 	return (int)client_execute(
 		database->socket,
 		"GRANT INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE, ALTER, TRIGGER "
-		"ON %s TO '%s'//\nREVOKE EVENT ON %s FROM '%s'//\n" END_SESSIONS
+		"ON %s TO '%s'//\n" NO_EVENTS EXTRA_USERS("LOCK") END_SESSIONS
 		"IF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
 		"SCHEMA_NAME = '%s') THEN CREATE DATABASE IF NOT EXISTS `%s`; END IF//\n",
-		scope.text, name, scope.text, name, name, database->password, name, name, name);
+		scope.text, user, user, user, user, database->password, user, name, name);
 }
 
 /* Returns their number. One that still has a connection cannot be rolled back, and stays. */
@@ -84,8 +95,9 @@ int seize_prepared(const struct database *database, bool all)
 
 int seize_end(const struct database *database)
 {
-	return (int)client_execute(database->socket,
-				   "DROP ROLE IF EXISTS `" LOAD_ROLE "%s`//\n"
-				   "ALTER USER IF EXISTS '%s' IDENTIFIED BY '%s'//\n",
-				   database->name, database->name, database->password);
+	return (int)client_execute(
+		database->socket,
+		"DROP ROLE IF EXISTS `" LOAD_ROLE "%s`//\n"
+		"ALTER USER IF EXISTS '%s' IDENTIFIED BY '%s'//\n" EXTRA_USERS("UNLOCK"),
+		database->name, database->name, database->password, database->name);
 }

@@ -12,6 +12,7 @@
 /*
  * Gives the user the password of `database`, which must be a new one, and the privileges to load,
  * except EVENT. Ends its connections and running events. Creates the database if it was dropped.
+ * The site's extra users are locked out too.
  */
 int seize_database(const struct database *database);
 /*

@@ -6,19 +6,23 @@
 #include <string.h>
 
 #include "services/sites/database/accounts.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/name.h"
 #include "services/sites/database/scratch.h"
+#include "src/base/log.h"
 
 #define LINE_BYTES 2048
 #define END	   "SELECT ''//\n"
 
 /* Each line begins with its kind, or with the number of a session. */
+#define GRANTS                                                                                 \
+	"Insert_priv = 'Y', Alter_priv = 'Y', Create_tmp_table_priv = 'Y', Event_priv = 'Y', " \
+	"COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0), " EXTRA_DATABASE             \
+	" FROM mysql.db "                                                                      \
+	"JOIN mysql.global_priv USING (Host, User) WHERE Host = '%' AND " EXTRA_DATABASE
 #define ACCOUNTS                                                                                \
-	"SELECT 'account', User, Insert_priv = 'Y', Alter_priv = 'Y', Create_tmp_table_priv = " \
-	"'Y', Event_priv = 'Y', "                                                               \
-	"COALESCE(JSON_VALUE(Priv, '$.max_user_connections'), 0) FROM mysql.db JOIN "           \
-	"mysql.global_priv USING (Host, User) WHERE Host = '%' AND REPLACE(Db, '\\\\', '') = "  \
-	"User//\n"                                                                              \
+	"SELECT 'account', User, " GRANTS " = User//\n"                                         \
+	"SELECT 'extra', " EXTRA_OWNER ", " GRANTS " <> User//\n"                               \
 	"SELECT 'role', User FROM mysql.global_priv WHERE Host = ''//\n"                        \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
 	"LENGTH(comment) + 1024), 0 FROM mysql.proc GROUP BY db//\n"                            \
@@ -90,27 +94,69 @@ static bool read_scratch(struct server_view *view, const char *line)
 	return true;
 }
 
+static struct watched_extra *extra_called(struct server_view *view, const char *name)
+{
+	for (size_t i = 0; i < view->extra_count; i++)
+		if (strcmp(view->extra[i].name, name) == 0)
+			return &view->extra[i];
+	return NULL;
+}
+
+/* It keeps its place, where usage.c has its size. */
+static void add_extra(struct server_view *view, struct watched_site *site, const char *name)
+{
+	struct watched_extra *extra = extra_called(view, name);
+
+	if (!extra && view->extra_count == WATCHED_MAX) {
+		log_warnx("the size of %s is not counted: purge the removed sites", name);
+		return;
+	}
+	extra = extra ? extra : &view->extra[view->extra_count++];
+	snprintf(extra->name, sizeof(extra->name), "%s", name);
+	extra->site = site;
+}
+
+static void read_programs(struct server_view *view, const char *line)
+{
+	char name[256];
+	unsigned events;
+	uint64_t bytes;
+
+	if (sscanf(line, "programs %255s %" SCNu64 " %u", name, &bytes, &events) != 3)
+		return;
+	const struct watched_extra *extra = extra_called(view, name);
+	struct watched_site *site = extra && extra->site ? extra->site : site_called(view, name);
+	if (site) {
+		site->program_bytes += bytes;
+		site->events += events;
+	}
+}
+
 static void read_account(struct server_view *view, const char *line, bool found[])
 {
-	char name[LINE_BYTES];
+	char kind[16], name[256], database[65];
 	unsigned grow, alter, temporary, event, count;
-	uint64_t bytes;
 	struct watched_site *site;
 
 	if (read_scratch(view, line))
 		return;
-	if (sscanf(line, "account %255s %u %u %u %u %u", name, &grow, &alter, &temporary, &event,
-		   &count) == 6 &&
-	    (site = site_of_account(view, name))) {
-		site->granted = grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY |
-				event * MAY_EVENT;
+	read_programs(view, line);
+	if (sscanf(line, "%15s %255s %u %u %u %u %u %64s", kind, name, &grow, &alter, &temporary,
+		   &event, &count, database) != 8 ||
+	    !(site = site_of_account(view, name)))
+		return;
+	const unsigned granted =
+		grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY | event * MAY_EVENT;
+	if (strcmp(kind, "account") == 0) {
+		site->granted = granted;
 		site->granted_connections = count;
 		found[site - view->site] = true;
-	} else if (sscanf(line, "programs %255s %" SCNu64 " %u", name, &bytes, &count) == 3 &&
-		   (site = site_called(view, name))) {
-		site->program_bytes += bytes;
-		site->events += count;
+		return;
 	}
+	site->has_extra = true;
+	site->extra_granted |= granted;
+	site->extra_differs |= granted != site->granted || count != site->granted_connections;
+	add_extra(view, site, database);
 }
 
 static int find_names(struct client *client, int stop, struct server_view *view)
@@ -143,6 +189,8 @@ int survey_accounts(struct client *client, int stop, struct server_view *view)
 	for (size_t i = 0; i < view->site_count; i++)
 		view->site[i].loan.program_bytes = view->site[i].program_bytes =
 			view->site[i].events = 0;
+	for (size_t i = 0; i < view->extra_count; i++)
+		view->extra[i].site = NULL;
 	fputs(ACCOUNTS, client->to);
 	while (answered > 0 &&
 	       (answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
@@ -175,7 +223,9 @@ static void read_session(struct server_view *view, char *line)
 	/* A client that is logging in has the user name that it claims. */
 	const bool logs_in = !s.event && (strcmp(field[COMMAND], "Connect") == 0 ||
 					  strcmp(field[COMMAND], "Change user") == 0);
-	const char *user = without_role(field[USER]), *tried = scratch_site(user, &borrower);
+	char account[256];
+	snprintf(account, sizeof(account), "%.*s", (int)strcspn(field[USER], ":"), field[USER]);
+	const char *user = without_role(account), *tried = scratch_site(user, &borrower);
 	if (tried)
 		s.trial = borrower ? TRIAL_OF_OWNER : TRIAL_OF_ROOT;
 	s.site = logs_in ? NULL : site_called(view, tried ? tried : user);

@@ -142,15 +142,21 @@ static int follow(struct client *client, const char *socket, const char *data,
 {
 	struct nightly nightly = {.socket = socket, .data = data};
 	static char alarm[ALARM_BYTES];
+	char taken[LINE_BYTES] = "";
 	int answers;
 
 	for (size_t i = 0; i < accounts->count; i++)
-		nightly_add(&nightly, accounts->site[i], accounts->name[i]);
+		if (accounts->is_taken[i])
+			snprintf(taken, sizeof(taken),
+				 "database: %s: " NAME_TAKEN ", and restart this service",
+				 accounts->site[i]);
+		else
+			nightly_add(&nightly, accounts->site[i], accounts->name[i]);
 	while ((answers = look(client, signals, upgrade)) >= 0 && !is_told(signals, 0)) {
 		const char *text =
 			answers ? nightly_alarm(&nightly) : "database: the server does not answer";
-		if (!*text && upgrade == UPGRADE_UNFINISHED)
-			text = UNFINISHED;
+		if (!*text)
+			text = upgrade == UPGRADE_UNFINISHED ? UNFINISHED : taken;
 		if (strcmp(text, alarm) != 0)
 			worker_alarm(text, answers == 0);
 		snprintf(alarm, sizeof(alarm), "%s", text);

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "services/sites/database/folder_sizes.h"
@@ -18,8 +19,9 @@
 #define MEASURE_MS 50
 #define URGENT_MS  500 /* while the disk is low, or a site may wait for its privileges */
 
-/* Two for each site in the view: its database, and its loan. */
-static struct folder_size folders[2 * WATCHED_MAX];
+/* For each index in the view: that site's database and loan, and that extra database. */
+enum { MAIN, LENT, EXTRA, KINDS };
+static struct folder_size folders[KINDS * WATCHED_MAX];
 
 uint64_t usage_of_file(const char *directory, const char *name)
 {
@@ -36,7 +38,7 @@ static void follow(struct folder_size *folder, const char *directory, const char
 	/* As the server encodes a name for the filesystem. */
 	for (size_t used = 0; *name; name++)
 		used += (size_t)snprintf(encoded + used, sizeof(encoded) - used,
-					 strchr(".-", *name) ? "@%04x" : "%c", *name);
+					 strchr(".-$", *name) ? "@%04x" : "%c", *name);
 	snprintf(path, sizeof(path), "%s/files/%s", directory, encoded);
 	folder_size_follow(folder, *encoded ? path : "");
 }
@@ -77,27 +79,46 @@ static void follow_loan(struct folder_size *folder, const char *directory,
 		follow(folder, directory, scratch_lent_name(site->name, site->loan.borrower).text);
 }
 
+static void add_extra_sizes(struct server_view *view)
+{
+	for (size_t i = 0; i < view->extra_count; i++) {
+		const struct folder_size *folder = &folders[KINDS * i + EXTRA];
+		struct watched_site *site = view->extra[i].site;
+		if (!site)
+			continue;
+		site->table_bytes += folder->innodb + folder->other_engines;
+		site->temporary_bytes += folder->temporary;
+		site->partial |= folder->partial;
+	}
+}
+
 void usage_measure(const char *directory, struct server_view *view)
 {
 	bool urgent = view->disk != DISK_WELL;
 
 	for (size_t i = 0; i < view->site_count; i++) {
 		if (is_in_use(view, &view->site[i]))
-			follow(&folders[2 * i], directory, view->site[i].name);
-		follow_loan(&folders[2 * i + 1], directory, &view->site[i]);
-		urgent |= folders[2 * i].partial && !(view->site[i].granted & MAY_GROW);
+			follow(&folders[KINDS * i], directory, view->site[i].name);
+		follow_loan(&folders[KINDS * i + LENT], directory, &view->site[i]);
+		urgent |= (folders[KINDS * i].partial || view->site[i].partial) &&
+			  !(view->site[i].granted & MAY_GROW);
 	}
-	folder_sizes_update(folders, 2 * view->site_count, urgent ? URGENT_MS : MEASURE_MS);
+	for (size_t i = 0; i < view->extra_count; i++)
+		if (view->extra[i].site && is_in_use(view, view->extra[i].site))
+			follow(&folders[KINDS * i + EXTRA], directory, view->extra[i].name);
+	folder_sizes_update(folders, KINDS * MAX(view->site_count, view->extra_count),
+			    urgent ? URGENT_MS : MEASURE_MS);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
-		site->table_bytes = folders[2 * i].innodb + folders[2 * i].other_engines;
-		site->temporary_bytes = folders[2 * i].temporary;
-		site->partial = folders[2 * i].partial;
-		const struct folder_size *lent = &folders[2 * i + 1];
+		site->table_bytes = folders[KINDS * i].innodb + folders[KINDS * i].other_engines;
+		site->temporary_bytes = folders[KINDS * i].temporary;
+		site->partial = folders[KINDS * i].partial;
+		const struct folder_size *lent = &folders[KINDS * i + LENT];
 		if (site->loan.state != LOAN_NONE)
 			site->loan.table_bytes =
 				lent->innodb + lent->other_engines + lent->temporary;
 	}
+	add_extra_sizes(view);
 	if (view->session_count > 0)
 		add_temporary_tables(directory, view);
 }
@@ -110,13 +131,13 @@ static void grant_allowances(const char *directory, struct server_view *view, co
 	FILE *file = open_memstream(&text, &size);
 
 	for (size_t i = 0; i < view->site_count; i++)
-		follow(&folders[2 * i], directory, view->site[i].name);
-	folder_sizes_update(folders, 2 * view->site_count, UINT32_MAX);
+		follow(&folders[KINDS * i], directory, view->site[i].name);
+	folder_sizes_update(folders, KINDS * MAX(view->site_count, view->extra_count), UINT32_MAX);
 	for (size_t i = 0; i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		/* The conversion to InnoDB makes a table about 3 times larger. */
 		const uint64_t doubled =
-			2 * (folders[2 * i].innodb + 3 * folders[2 * i].other_engines +
+			2 * (folders[KINDS * i].innodb + 3 * folders[KINDS * i].other_engines +
 			     site->program_bytes);
 		if (doubled <= site->limits.size_bytes)
 			continue;

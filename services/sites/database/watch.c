@@ -10,6 +10,7 @@
 #include <sys/sysinfo.h>
 
 #include "services/sites/database/accounts.h"
+#include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/loan.h"
 #include "services/sites/database/reserve.h"
@@ -35,12 +36,12 @@
 
 static const struct {
 	unsigned group;
-	const char *privileges;
+	const char *column, *privileges; /* of mysql.db; of GRANT */
 } groups[] = {
-	{MAY_GROW, "INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE"},
-	{MAY_ALTER, "ALTER, TRIGGER"},
-	{MAY_EVENT, "EVENT"},
-	{MAY_TEMPORARY, "CREATE TEMPORARY TABLES"},
+	{MAY_GROW, "Insert_priv", "INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE"},
+	{MAY_ALTER, "Alter_priv", "ALTER, TRIGGER"},
+	{MAY_EVENT, "Event_priv", "EVENT"},
+	{MAY_TEMPORARY, "Create_tmp_table_priv", "CREATE TEMPORARY TABLES"},
 };
 
 struct watcher {
@@ -58,6 +59,39 @@ struct watcher {
 	bool has_allowances;
 	char alarm[ALARM_BYTES];
 };
+
+/* Call it before the main account is changed. */
+static void set_extra_privileges(FILE *to, struct watched_site *site)
+{
+	if (!site->has_extra || (!site->extra_differs && site->granted == site->privileges &&
+				 site->granted_connections == site->limits.connections))
+		return;
+	fprintf(to,
+		TOLERANT "FOR g IN (SELECT * FROM mysql.db WHERE " EXTRA_OWNER
+			 " = '%s' AND " EXTRA_DATABASE " <> User) DO ",
+		site->name);
+	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
+		const bool may = site->privileges & groups[i].group;
+		fprintf(to,
+			"IF g.%s = '%c' THEN "
+			"EXECUTE IMMEDIATE CONCAT('%s %s ON `', g.Db, '`.* %s `', g.User, '`'); "
+			"END IF; ",
+			groups[i].column, may ? 'N' : 'Y', may ? "GRANT" : "REVOKE",
+			groups[i].privileges, may ? "TO" : "FROM");
+	}
+	fprintf(to,
+		"END FOR; FOR u IN (SELECT User, JSON_VALUE(Priv, '$.max_user_connections') AS "
+		"most "
+		"FROM mysql.global_priv WHERE " EXTRA_OWNER " = '%s') DO IF NOT u.most <=> %u THEN "
+		"EXECUTE IMMEDIATE CONCAT('ALTER USER `', u.User, '` WITH MAX_USER_CONNECTIONS "
+		"%u'); END IF; ",
+		site->name, site->limits.connections, site->limits.connections);
+	if (site->extra_granted & ~site->privileges)
+		fputs("EXECUTE IMMEDIATE CONCAT('KILL USER `', u.User, '`'); ", to);
+	fputs("END FOR; END//\n", to);
+	site->extra_granted = site->privileges;
+	site->extra_differs = false;
+}
 
 static void set_privileges(FILE *to, struct watched_site *site)
 {
@@ -80,11 +114,12 @@ static void set_privileges(FILE *to, struct watched_site *site)
 static void disable_newest_events(FILE *to, struct watched_site *site)
 {
 	fprintf(to,
-		TOLERANT "FOR e IN (SELECT name FROM mysql.event WHERE db = '%s' AND status = "
+		TOLERANT "FOR e IN (SELECT db, name FROM mysql.event WHERE db IN (" EXTRA_AND_MAIN
+			 ") AND status = "
 			 "'ENABLED' ORDER BY created DESC LIMIT %u) DO EXECUTE IMMEDIATE CONCAT("
-			 "'ALTER DEFINER = `%s` EVENT `%s`.`', REPLACE(e.name, '`', '``'), "
+			 "'ALTER DEFINER = `%s` EVENT `', e.db, '`.`', REPLACE(e.name, '`', '``'), "
 			 "'` DISABLE'); END FOR; END//\n",
-		site->name, site->events - site->limits.connections, site->name, site->name);
+		site->name, site->events - site->limits.connections, site->name);
 	site->events = site->limits.connections;
 }
 
@@ -119,6 +154,7 @@ static void enforce(struct watcher *w)
 		w->nice[i] = site->nice;
 		if (!*site->name)
 			continue;
+		set_extra_privileges(to, site);
 		set_privileges(to, site);
 		if (site->granted_connections != site->limits.connections)
 			fprintf(to, "ALTER USER '%s' WITH MAX_USER_CONNECTIONS %u//\n", site->name,

@@ -1,0 +1,10 @@
+/* The service database-relay@: a process for each of a site's connections to `localhost`. */
+#ifndef SUPERVISOR_SERVICES_DATABASE_RELAY_H
+#define SUPERVISOR_SERVICES_DATABASE_RELAY_H
+
+#include <stddef.h>
+
+/* The words are SITE USER… -- PRIVATE-DATABASE…. Returns an exit code if it cannot start. */
+int relay_serve(char **word, size_t count);
+
+#endif
