@@ -73,6 +73,19 @@ static void check_names(struct parser *parser)
 	hdestroy_r(&hosts);
 }
 
+static void add_name_of_root(struct parser *parser, const struct cluster_share *site,
+			     const char *rule)
+{
+	struct words *names = &web_site(site)->names;
+	char *name = arena_strndup(parser->arena, rule, strcspn(rule, "/"));
+	bool known = name && strcmp(name, site->host) == 0;
+
+	for (size_t i = 0; name && i < names->count; i++)
+		known |= strcmp(names->word[i], name) == 0;
+	if (!known && (!name || !words_add(parser->arena, names, name)))
+		config_report_add(parser->report, parser->file, 0, "out of memory");
+}
+
 static void resolve(struct parser *parser)
 {
 	const struct cluster *cluster = parser->cluster;
@@ -80,6 +93,8 @@ static void resolve(struct parser *parser)
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		struct web_site *web = web_site(&cluster->share[i]);
 		web->front_controller |= web->front_controllers.count > 0;
+		for (size_t k = 0; k < web->host_roots.count; k++)
+			add_name_of_root(parser, &cluster->share[i], web->host_roots.word[k]);
 		if (!web->balance)
 			web->balance = web_settings(cluster)->balance;
 	}

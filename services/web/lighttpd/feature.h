@@ -30,6 +30,7 @@ struct web_site {
 	struct words names;		/* more host names; "*.NAME" is any one label before NAME */
 	const char *balance;		/* how a php node is chosen, in lighttpd's words */
 	const char *root;		/* the document root, "/public"; "": the site's directory */
+	struct words host_roots;	/* "HOST/PATH": other document roots */
 	struct words closed;		/* paths and patterns that are never served */
 	struct words no_php;		/* those below which nothing is run */
 	struct words redirects;		/* pairs: an old path or host name, the new one */

@@ -37,6 +37,14 @@ const char *web_header_instead(const char *name, size_t length)
 	return refused_name_instead(not_header, name, length);
 }
 
+static bool read_name(const struct place *place, const char *text, char name[2 + HOST_BYTES])
+{
+	const size_t star = strncmp(text, "*.", 2) == 0 ? 2 : 0;
+
+	memcpy(name, text, star);
+	return value_host(place, text + star, name + star);
+}
+
 static bool set_names(struct parser *parser, const struct place *place, const char *value)
 {
 	struct words words;
@@ -44,10 +52,9 @@ static bool set_names(struct parser *parser, const struct place *place, const ch
 	if (!words_split(parser->arena, place, value, &words))
 		return false;
 	for (size_t i = 0; i < words.count; i++) {
-		size_t star = strncmp(words.word[i], "*.", 2) == 0 ? 2 : 0;
-		char name[2 + HOST_BYTES] = "*.";
+		char name[2 + HOST_BYTES];
 
-		if (!value_host(place, words.word[i] + star, name + star) ||
+		if (!read_name(place, words.word[i], name) ||
 		    !cluster_add_word(parser, place, &web_site(parser_site(parser))->names, name))
 			return false;
 	}
@@ -122,6 +129,31 @@ static bool set_root(struct parser *parser, const struct place *place, const cha
 	if (strcmp(value, "/") != 0)
 		web_site(parser_site(parser))->root = value;
 	return value_site_path(place, value);
+}
+
+static bool set_host_root(struct parser *parser, const struct place *place, const char *value)
+{
+	struct words words, *all = &web_site(parser_site(parser))->host_roots;
+	char rule[2 + HOST_BYTES + LINE_BYTES_MAX];
+
+	if (!words_split(parser->arena, place, value, &words))
+		return false;
+	if (words.count < 2)
+		return place_expected(place, value,
+				      "host names and a path, such as shop.example /shop");
+	const char *path = words.word[words.count - 1];
+	for (size_t i = 0; i + 1 < words.count; i++) {
+		if (!value_site_path(place, path) || !read_name(place, words.word[i], rule))
+			return false;
+		const size_t length = strlen(rule);
+		snprintf(rule + length, sizeof(rule) - length, "%s", path);
+		for (size_t k = 0; k < all->count; k++)
+			if (strncmp(all->word[k], rule, length + 1) == 0)
+				return place_expected(place, words.word[i], "each host name once");
+		if (!cluster_add_word(parser, place, all, rule))
+			return false;
+	}
+	return true;
 }
 
 /* The path of an address on the web, as a browser sends it: what is not ASCII as %XX. `code`:
@@ -300,6 +332,9 @@ const struct key web_site_keys[] = {
 	{"root", "`/`",
 	 "document root: the directory of the site that clients see, such as `/public`",
 	 .set = set_root},
+	{"host-root", "none",
+	 "more host names and their own document root: `blog.example www.blog.example /blog`",
+	 REPEATS | COMMAS, .set = set_host_root},
 	{"front-controllers", "`/` and top folders",
 	 "folders whose index.php gets the requests for missing paths, such as `/ /blog`; implies "
 	 "`rewrite`",

@@ -71,6 +71,7 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	if (top->client_requests)
 		fprintf(out, " client-requests=%u", top->client_requests);
 	put_rule(out, "root", web_site(site)->root);
+	put_each(out, "host-root", &web_site(site)->host_roots, 1);
 	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
 	if (site_has_apache(site))

@@ -89,7 +89,7 @@ local function build()
 
 	-- served.lua removes the header Site-Rules. The environment names the site until the request has a document root: PHP must not see it.
 	function rules.run(r)
-		local root = #(r.req_attr["physical.rel-path"] or "") > 0 and r.req_attr["physical.doc-root"]
+		local root = #(r.req_attr["physical.rel-path"] or "") > 0 and r.req_attr["physical.doc-root"]:gsub("(/srv/[^/]+).*", "%1", 1) -- of any host-root
 		local site = known[r.req_env["SITE_NAME"]] or by_root[root]
 		if r.req_item.http_status ~= 0 then
 			return site and rules.set_headers(r, site) or 0
