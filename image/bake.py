@@ -93,7 +93,7 @@ def parse_arguments(argv):
     parser.add_argument("--add", action="append", default=[], metavar="SRC:DEST",
                         help="put a file or a directory into the image; may be repeated")  # fmt: skip
     parser.add_argument("--php", action="extend", nargs="+", default=[], metavar="NAME",
-                        help="one more PHP extension, as in Debian's package php-NAME: imagick, redis, ldap …")  # fmt: skip
+                        help="one more PHP extension, as in Debian's package php-NAME: redis, ldap …")  # fmt: skip
     parser.add_argument("--with", action="extend", nargs="+", default=[], metavar="NAME", dest="parts",
                         help="what only some images of the role have: on data nodes, mariadb for databases and restic for backups")  # fmt: skip
     parser.add_argument("--disk", action="store_true",
@@ -251,9 +251,8 @@ def bake(options):
         names = [name for file in files for name in image.role(file)]
         if image.has_php:
             php.add_all(image, options.php)
-            for part in ("apache", "shell"):  # sandboxes hide the last, so no other program may need a library in it
-                with image.part(part):
-                    image.role(f"php.{part}")
+            with image.part("shell"):  # last: sandboxes hide it, so no other program may need a library in it
+                image.role("php.shell")
         elif options.php:
             raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel

@@ -19,7 +19,7 @@ from .tools import Tools
 
 # Larger blocks take less room, and more time and memory for each page that is read.
 OPTIONS = ["-comp", "zstd", "-b", "64K"]
-KEPT = 16
+KEPT = 24
 PARTS = "/usr/lib/parts"  # src/machine/image.h
 
 

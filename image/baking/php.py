@@ -8,7 +8,7 @@ import difflib
 import glob
 import os
 import re
-from typing import Iterator, NamedTuple, Sequence
+from typing import Iterable, Iterator, NamedTuple, Sequence
 
 from . import IMAGE, BakeError
 from .archive import Archive
@@ -19,6 +19,8 @@ USUAL_PRIORITY = "20"
 OF_SITE = "/usr/lib/php/site/php"  # the sandbox of a site with a shell replaces this link
 USUAL_PATHS = ["/usr/bin/php", "/usr/local/bin/php", *(path.format(version) for version in (74, *range(80, 86))
                for path in ("/usr/local/bin/ea-php{}", "/opt/cpanel/ea-php{}/root/usr/bin/php"))]
+# cPanel writes these into .user.ini. Such a sandbox has the link's target.
+SESSION_PATHS = [f"/var/cpanel/php/sessions/{kind}-php{version}" for kind in ("ea", "alt") for version in (56, *range(70, 75), *range(80, 86))]
 # The sandbox of the pages refuses these, or they are for a terminal.
 LEFT_OUT = ("ffi", "readline", "shmop", "sysvmsg", "sysvsem", "sysvshm")
 
@@ -27,6 +29,7 @@ class Version(NamedTuple):
     number: str
     release: int
     packages: list[str]  # without the prefix
+    optional: list[str]  # packages that only the sites with `php-extensions` load
     default: bool
 
     @property
@@ -47,7 +50,7 @@ def versions() -> list[Version]:
     for path in glob.glob(os.path.join(glob.escape(IMAGE), "php", "*[0-9]")):
         lines = package_list(path)
         try:
-            found.append(Version(os.path.basename(path), int(lines["debian"][0]), lines["packages"], "default" in lines))
+            found.append(Version(os.path.basename(path), int(lines["debian"][0]), lines["packages"], lines.get("optional", []), "default" in lines))
         except (LookupError, ValueError):
             raise BakeError(f"{path}: expected the lines \"debian NUMBER\" and \"packages NAME…\"") from None
     return sorted(found, key=lambda version: [int(part) for part in version.number.split(".")])
@@ -75,10 +78,21 @@ def _extensions(debs: Debs, version: Version) -> Iterator[Extension]:
             yield Extension(name, libraries[0].removeprefix(root), f"/etc/php/{version.number}/cgi/conf.d/{place}-{name}.ini", settings)
 
 
-def add(image: Image, version: Version, more: Sequence[str] = ()) -> None:
-    """Adds one version as a part of the image, with `more` packages of extensions."""
+def _add_extensions(image: Image, extensions: Iterable[Extension]) -> None:
+    before = set(image.used)
+    for extension in extensions:
+        image.tree.file(extension.ini, extension.settings)
+        image.program(extension.library, extension.ini)
+    new = {package.name for package in image.used - before}
+    for record in image.debs.plan:
+        if record["Package"] in new:
+            image.plugins(record)
+
+
+def add(image: Image, version: Version, more: Sequence[str] = ()) -> Debs:
+    """Adds one version as a part of the image, with `more` packages of extensions. Returns its packages."""
     number, where = version.number, f"image/php/{version.number}"
-    packages = [version.prefix + name for name in (*version.packages, *more)]
+    packages = sorted(version.prefix + name for name in {*version.packages, *version.optional, *more})
     debs = image.debs.other("+".join([f"php{number}", *more]), packages, version.release, keep=[version.prefix])
     with image.taking_from(debs), image.part(f"php{number}"):
         for program in ("php", "php-cgi"):
@@ -89,22 +103,25 @@ def add(image: Image, version: Version, more: Sequence[str] = ()) -> None:
             image.tree.link(OF_SITE, f"../../../bin/php{number}")
             for path in USUAL_PATHS:
                 image.tree.link(path, os.path.relpath(OF_SITE, os.path.dirname(path)))
+            for path in SESSION_PATHS:
+                image.tree.link(path, f"{os.path.dirname(OF_SITE)}/sessions")
         image.program(f"/usr/sbin/php-fpm{number}", where)
         image.whole_tree(f"{LIBRARIES}/gconv", (), where)  # the character sets of iconv
-        before = set(image.used)
-        for extension in _extensions(debs, version):
-            if extension.name not in LEFT_OUT:
-                image.tree.file(extension.ini, extension.settings)
-                image.program(extension.library, extension.ini)
-        new = {package.name for package in image.used - before}
-        for record in debs.plan:
-            if record["Package"] in new:
-                image.plugins(record)
+        later = set(version.optional) - set(more)
+        _add_extensions(image, (extension for extension in _extensions(debs, version) if extension.name not in (*LEFT_OUT, *later)))
     image.host_files(os.path.join(IMAGE, "php.ini"), f"/etc/php/{number}/cgi/php.ini")
+    return debs
+
+
+def _add_optional(image: Image, version: Version, debs: Debs) -> None:
+    with image.taking_from(debs), image.part(f"extensions{version.number}"):
+        _add_extensions(image, (extension._replace(ini=f"/etc/php/{version.number}/optional/{extension.name}/load.ini")
+                                for extension in _extensions(debs, version) if extension.name in version.optional
+                                and extension.ini not in image.tree))
 
 
 def add_all(image: Image, wanted: list[str]) -> None:
-    """Adds all versions. Each gets those of the `wanted` extensions that Debian has for it."""
+    """Adds all versions, and Apache. Each version gets those of the `wanted` extensions that Debian has for it."""
     known = {version.number: [name.removeprefix(version.prefix) for name in Archive(image.debs.cache, version.release).names(version.prefix)]
              for version in versions() if wanted}
     everything = sorted({name for names in known.values() for name in names})
@@ -116,5 +133,8 @@ def add_all(image: Image, wanted: list[str]) -> None:
             raise BakeError(message + (f"; did you mean {' or '.join(near)}?" if near else ""))
         if lacking:
             image.debs.say(f"warning: {message}; only the other PHP versions get this extension")
-    for version in versions():
-        add(image, version, sorted({name for name in wanted if name in known[version.number]}))
+    added = [(version, add(image, version, sorted({name for name in wanted if name in known[version.number]}))) for version in versions()]
+    with image.part("apache"):  # a library is in the first part that needs it
+        image.role("php.apache")
+    for version, debs in added:
+        _add_optional(image, version, debs)

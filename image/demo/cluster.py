@@ -39,6 +39,7 @@ PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share m
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
 DATA_MEMORY_MIB = int(os.environ.get("DEMO_DATA_MEMORY", "0"))  # 0: just enough
+LARGE_PHP = os.environ.get("DEMO_LARGE_PHP") == "yes"  # as with --app
 DATA_PROCESSORS = int(os.environ.get("DEMO_DATA_PROCESSORS", "1"))
 RESTIC = ["restic"] if os.environ.get("DEMO_RESTIC") == "yes" else []  # in a data image that has MariaDB
 SPARE = "web2"  # with --cold-spare
@@ -151,10 +152,10 @@ class Cluster:
         machine = kind(self.state, name, role, number, self.image(role), disks)
         if role == "data" and self.database:
             machine.memory_mib += 64  # for the server's program, and its tables
-        if role == "php" and self.app:
+        if role == "php" and (self.app or LARGE_PHP):
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
-            machine.memory_mib += 96  # two PHP versions, and two sites with 60 MiB each
+            machine.memory_mib += 120  # for its image, which the kernel holds twice while it unpacks it
         if self.count:
             machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
         if not self.plain:
@@ -258,7 +259,7 @@ class Cluster:
             return [f"name: {application.USER}", f"password: {self._password()}"]
         return []
 
-    def _keys(self):
+    def keys(self):
         """Public keys of all nodes; pairs that do not exist yet are made by `supervisor keygen`."""
         public = {}
         for name in (*NODES, host.NAME) if self.cold_spare else NODES:
@@ -290,7 +291,7 @@ class Cluster:
             return file.read()
 
     def _write_config(self):
-        keys = self._keys()
+        keys = self.keys()
         tunnel = None if self.plain else {name: production.node_lines(f"{NETWORK}.{number}", pathlib.Path(self.state.cluster, f"{name}.conf"))
                                           for name, (_, number) in NODES.items()}
         text = cluster_file(keys, self.shares, php.versions()[-1].number if self._names_php_versions() else None,

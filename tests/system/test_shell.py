@@ -47,7 +47,7 @@ def top(site):
 
 def test_an_owner_has_a_shell_and_his_own_php_under_its_usual_paths(site):
     done = ssh(site, "cd /home/shop && pwd -P; timeout 0.1 sleep 9; for php in php /usr/bin/php /usr/local/bin/ea-php74; do $php -v; done; exit 3")
-    assert (done.returncode, done.stderr) == (3, "") and done.stdout.startswith("/srv/b.example\n")
+    assert (done.returncode, done.stderr) == (3, "") and done.stdout.startswith("/home/shop\n")
     assert done.stdout.count(f"PHP {PHP_VERSION}.") == 3
     assert ssh(site, input="id -u\nexit\n").stdout == "1002\n"
     words = ["", "a b", "\"'\\", "$HOME`id`;*\n"]
@@ -65,7 +65,7 @@ def test_neither_another_site_nor_a_backup_key_gets_a_shell(site):
 def test_a_shell_reaches_no_neighbour_and_runs_no_program_of_its_own(site):
     assert ssh(site, "cp /usr/bin/true own && cp own /tmp/own && ./own").returncode == 126
     for command in ("ls /srv/a.example", "ls /home/shop/../a.example", "cat /run/ssh/keys", "kill -0 1", "/tmp/own", "unshare -U true",
-                    "/lib64/ld-linux-x86-64.so.2 ./own", "ln -sfn / /home/shop"):
+                    "/lib64/ld-linux-x86-64.so.2 ./own", "mkdir /home/other"):
         assert ssh(site, command).returncode not in (0, 255), command
 
 
@@ -118,6 +118,9 @@ def test_pages_and_apache_have_the_old_path_of_their_own_site_alone():
         for name, expected in (("a", "a.example 1"), ("b", "b.example "), ("c", " ")):
             put(node, "page.php", page, f"{name}.example")
             assert get(node, "/page.php", f"{name}.example") == expected
+        for name in ("a.example", "b.example"):  # OpenCart showed no picture whose real path was not below the one in its settings
+            put(node, "real.php", "<?php echo __DIR__, ' ', $_SERVER['DOCUMENT_ROOT'], ' ', realpath('/home/shop/www');", name)
+            assert get(node, "/real.php", name).split() == ["/home/shop/www"] * 3
         assert list(take_mail(node.path("a.example"))) == ["ann@x.example"]
         put(node, ".htpasswds/passwd", PASSWORDS)
         path = folder(node, "AuthType Basic\nAuthName x\nAuthUserFile /home/shop/www/.htpasswds/passwd\nRequire valid-user")

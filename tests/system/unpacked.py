@@ -53,7 +53,6 @@ def image_files():
             image.role(role)
         if image.has_php:
             php.add_all(image, [])
-            image.role("php.apache")
         files.update(image.tree.nodes)
     return {path: node for path, node in files.items() if path.startswith(TAKEN) and path not in LINKS_TO_INIT}
 

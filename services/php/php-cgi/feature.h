@@ -16,6 +16,7 @@ struct php_cluster {
 struct php_site {
 	const struct php_version *version; /* NULL: not given; see php_version_of() */
 	struct words programs;		   /* paths that its pages may execute */
+	struct words extensions;	   /* the optional ones that it loads */
 	uint32_t workers;		   /* on each node; 0: as suits the machine */
 	uint64_t memory_bytes;		   /* of one request */
 	uint64_t total_memory_bytes; /* of all its processes on a node; 0: as suits the machine */

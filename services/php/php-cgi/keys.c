@@ -117,6 +117,16 @@ static bool set_cron(struct parser *parser, const struct place *place, const cha
 	return cluster_add_word(parser, place, &php->cron, value);
 }
 
+static bool is_optional_extension(const struct place *place, const char *name)
+{
+	const struct words *known = &php_version_default()->optional;
+
+	for (size_t i = 0; i < known->count; i++)
+		if (strcmp(known->word[i], name) == 0)
+			return true;
+	return place_expected(place, name, "one of those in `supervisor help php-extensions`");
+}
+
 #define AT(member) offsetof(struct php_site, member)
 const struct key php_keys[] = {
 	{"php-version", "as at the top", "PHP version of the site's pages and tasks",
@@ -124,6 +134,9 @@ const struct key php_keys[] = {
 	{"programs", "`none`",
 	 "programs of the php image, or directories of programs, that the site may run",
 	 .at = AT(programs), .each = value_path, .none = "none"},
+	{"php-extensions", "`none`",
+	 "extensions that only this site loads: `gmp`, `imagick`, `soap`", .at = AT(extensions),
+	 .each = is_optional_extension, .none = "none"},
 	{"workers", "automatic", "number of PHP workers on each php node, 1 to 64", 0, KIND_NUMBER,
 	 .at = AT(workers), .least = 1, .most = WORKERS_MAX},
 	{"memory", "`128M`", "memory limit of one PHP request, 16M to 64G", 0, KIND_SIZE,

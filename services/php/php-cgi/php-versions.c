@@ -1,5 +1,6 @@
 /*
- * Keeps the PHP versions, Apache and the shell, if no site uses them, out of the node's memory:
+ * Keeps the PHP versions, their optional extensions, Apache and the shell out of the node's memory,
+ * if no site uses them:
  *
  *   php-versions DIRECTORY
  *
@@ -123,11 +124,21 @@ static void place(struct report *report, const char *directory, const char *pref
 		 length ? ", " : "", name, text);
 }
 
+static bool has_extensions(const struct cluster *cluster, const struct php_version *version)
+{
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (php_site(&cluster->share[i])->extensions.count > 0 &&
+		    php_version_of(cluster, &cluster->share[i]) == version)
+			return true;
+	return false;
+}
+
 /* Without a cluster, all parts return to memory: the disk can then be unmounted. */
 static void place_versions(const struct cluster *cluster, const char *directory)
 {
 	const struct php_version *version = NULL;
 	struct report report = {0};
+	char name[32];
 
 	for (size_t i = 0; (version = php_version_at(i)); i++)
 		place(&report, directory, "php", version->number,
@@ -136,6 +147,10 @@ static void place_versions(const struct cluster *cluster, const char *directory)
 	      !cluster || cluster_any_site(cluster, site_has_shell));
 	place(&report, directory, "", APACHE_PART,
 	      !cluster || cluster_any_site(cluster, site_has_apache));
+	for (size_t i = 0; (version = php_version_at(i)); i++) {
+		snprintf(name, sizeof(name), "extensions%s", version->number);
+		place(&report, directory, "", name, !cluster || has_extensions(cluster, version));
+	}
 	worker_status("%s", report.status);
 	worker_alarm(report.alarm, false);
 }

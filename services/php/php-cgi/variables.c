@@ -51,6 +51,19 @@ static bool read_version(struct expansion *e)
 	return variable_add(e, php_version_of(e->cluster, e->site)->number);
 }
 
+static bool read_ini_folders(struct expansion *e)
+{
+	const char *version = php_version_of(e->cluster, e->site)->number;
+	const char *list = arena_printf(e->arena, "/etc/php/%s/cgi/conf.d", version);
+	const struct words *extensions = &php_site(e->site)->extensions;
+
+	for (size_t i = 0; list && i < extensions->count; i++)
+		if (!strstr(list, extensions->word[i]))
+			list = arena_printf(e->arena, "%s:/etc/php/%s/optional/%s", list, version,
+					    extensions->word[i]);
+	return variable_add(e, list);
+}
+
 static bool read_total_memory(struct expansion *e)
 {
 	const struct php_site *php = php_site(e->site);
@@ -179,6 +192,7 @@ const struct variable php_variables[] = {
 	{"share.post-kib", OF_SITE, FORM_VALUE, .read = read_post_kib},
 	{"share.php", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, ini)},
 	{"share.php-version", OF_SITE, FORM_VALUE, .read = read_version},
+	{"share.php-ini-folders", OF_SITE, FORM_VALUE, .read = read_ini_folders},
 	{"share.cron", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, cron)},
 	{"share.warm-up", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, warm_up)},
 	{0},

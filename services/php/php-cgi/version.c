@@ -22,9 +22,10 @@ static bool read_line(struct arena *arena, char *line, struct php_version *versi
 		version->is_default = true;
 	else if (strcmp(key, "support-ends") == 0)
 		version->support_ends = strtok_r(NULL, " \t", &rest);
-	else if (strcmp(key, "settings") == 0)
+	else if (strcmp(key, "settings") == 0 || strcmp(key, "optional") == 0)
 		for (char *name = NULL; (name = strtok_r(NULL, " \t", &rest));)
-			if (!words_add(arena, &version->settings, name))
+			if (!words_add(arena, *key == 's' ? &version->settings : &version->optional,
+				       name))
 				return false;
 	return true;
 }

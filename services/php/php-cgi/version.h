@@ -11,6 +11,7 @@ struct php_version {
 	const char *number;	  /* the file's name */
 	const char *support_ends; /* upstream, as YYYY-MM-DD */
 	bool is_default;	  /* for a cluster file that names no version */
+	struct words optional;	  /* extensions for `php-extensions` */
 	struct words settings;	  /* the names that php.ini may have */
 };
 

@@ -51,7 +51,7 @@ static const struct key keys[] = {
 	{"shell", "`no`",
 	 "`yes`: pages, tasks and SSH logins have a shell, the usual tools and sendmail", 0,
 	 KIND_BOOL, .at = offsetof(struct shell_site, shell)},
-	{"old-path", "none", "path that also leads to the site's directory, such as `/home/shop`",
+	{"old-path", "none", "path of the site's directory for its own code, such as `/home/shop`",
 	 .set = set_old_path},
 	{0},
 };
