@@ -131,7 +131,7 @@ def register(folder: pathlib.Path, summary: dict[str, Any], new_keys: dict[str, 
     keys = pinned_keys(folder) | new_keys
     folder.mkdir(0o700, parents=True, exist_ok=True)
     replace(folder / "known_hosts", "".join(f"{node.name} {keys[node.name]}\n" for node in described(summary, folder).vms if node.name in keys))
-    kept = {key: value for key, value in summary.items() if key not in ("text", "host_warnings", "new_site", "new_site_error")}
+    kept = {key: value for key, value in summary.items() if key in ("cluster", "operator_port", "health_port", "nodes")}
     replace(folder / "cluster.json", json.dumps(kept, indent=1) + "\n")
     return load(str(folder))
 

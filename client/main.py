@@ -19,6 +19,7 @@ import rescue
 import restart
 import revive
 import routing
+import site_import
 import status
 import support
 import top
@@ -93,6 +94,8 @@ def run(transport: Transport, command: Command) -> int:
         return top.run(transport, command.has("--json"))
     if command.verb == "node":
         return answer(command, (revive if command.has("--offline") else members).run(transport, command))
+    if command.action == "site import":
+        return site_import.run(transport, command)
     if command.verb == "vm":
         return answer(command, vm_move.run(transport, command))
     if command.verb == "support":

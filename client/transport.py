@@ -129,7 +129,7 @@ class Transport:
                 raise Unreachable(f"{node.name}: the client is ending")
             process = subprocess.Popen(["ssh", "-F", str(self._folder / "config"), "-S", str(self._socket(node)), *flags,
                                         *(f"-o{option}" for option in options), "--", f"{node.name}.{self.cluster.name}", *command], **streams)
-            self._processes.append(process)
+            self._processes = [*(other for other in self._processes if other.returncode is None), process]
         return process
 
     def connect(self, node: Node) -> None:

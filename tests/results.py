@@ -27,7 +27,7 @@ PROGRAM = r"src/|services/|profiles/|supervisor\.c|image/php/"
 INPUTS = {"unit": rf"{PROGRAM}|image/|tests/(unit|sim|fuzz)/", "replay": rf"{PROGRAM}|image/|tests/(unit|fuzz)/",
           "sim": r"src/|services/storage/dlm/|tests/sim/", "model": "tests/model/"}
 INPUTS["fuzz"] = INPUTS["replay"]
-SETTINGS = r"DEMO_|FULL_|FUZZ_|SIM_|SMF$|SOAK$"  # variables that change what a test does
+SETTINGS = r"DEMO_|FULL_|FUZZ_|SIM_|SMF$|OPENCART$|KANBOARD$|SOAK$"  # variables that change what a test does
 
 
 class Tree:

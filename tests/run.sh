@@ -330,7 +330,7 @@ stage_processes() {
 }
 
 stage_timed() {
-	need_packages browser
+	need_packages browser old-server
 	run_pytest timed
 }
 

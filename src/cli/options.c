@@ -22,6 +22,7 @@ static const struct option options[] = {
 	{"--config", "DIR", NULL, PLACE(config), "configuration directory (/etc/supervisor)"},
 	{"--database", NULL, NULL, PLACE(database), "only the database"},
 	{"--default", NULL, NULL, PLACE(as_default), "use the size from the service file"},
+	{"--interim", NULL, NULL, PLACE(interim), "until the authority has issued a certificate"},
 	{"--discard", NULL, NULL, PLACE(discard), "delete the previous states"},
 	{"--emergency-shell", "PROGRAM", NULL, 0, "run it on the console if boot fails"},
 	{"--exec", "PROGRAM", NULL, PLACE(program), "run the program for each event"},

@@ -32,7 +32,7 @@ def plant(s, directory, days_left, *hosts):
     """A certificate of 90 days, as if the authority had given it out so long ago. Returns its public key."""
     chain, key = begins_in(directory, (days_left - 90) * 24 * 60, *hosts)
     assert s.ctl("stop", "certificates").returncode == 0
-    assert s.in_network("sh", "-ec", f"cd /srv/.certificates/acme; cat {key} {chain} >new; mv new a.example.pem").returncode == 0
+    assert certificate(s, "put", "a.example", chain, key, "--interim").returncode == 0
     assert s.ctl("start", "certificates").returncode == 0
     return s.in_network("openssl", "x509", "-in", chain, "-noout", "-pubkey").stdout
 

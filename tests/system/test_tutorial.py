@@ -40,7 +40,7 @@ class Installed(ProcessCluster):
         return super().cluster_file().replace("cluster = testing", "cluster = hosting")
 
     def services(self, node):
-        more = {"data": "share-files", "php": "command@%{shares} cron@%{shares.cron} turn-away", "web": ""}[node.role]
+        more = {"data": "share-files", "php": "apache@%{shares.htaccess} command@%{shares} cron@%{shares.cron} turn-away", "web": ""}[node.role]
         return super().services(node) | {"operated": f"kind = group\nwants = operator {more}\n"}
 
     def connect(self):
@@ -51,15 +51,15 @@ class Installed(ProcessCluster):
 
     def add_addresses(self):
         """That of the database, and the page's example for a web node."""
-        database = next(lease for lease in self.ask("data1", "lease") if lease["name"] == "db")
-        for name, address in ((database["holder"], database["address"]), ("web1", WEB_NODE)):
-            self.network.in_namespace(self.network.name(self.nodes[name].index), f"address add {address.partition('/')[0]}/32 dev lo")
+        self.add_database_address()
+        self.network.in_namespace(self.network.name(self.nodes["web1"].index), f"address add {WEB_NODE}/32 dev lo")
         self.network.in_namespace(self.network.hub, f"route add {WEB_NODE} via {self.address('web1')}")
 
-    def type(self, commands):
+    def type(self, commands, code=0):
         done = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=self.home, input="", capture_output=True, text=True, timeout=600,
                               env={"HOME": str(self.home), "PATH": f"{self.home}/bin:{os.environ['PATH']}"})
-        assert done.returncode == 0, commands + done.stdout + done.stderr
+        assert done.returncode == code, commands + done.stdout + done.stderr
+        self.messages = done.stderr
         return done.stdout
 
     def curl(self, path, options=""):

@@ -7,6 +7,10 @@
 #include "services/operation/operator/feature.h"
 #include "services/operation/settings/copy.h"
 #include "services/operation/site/feature.h"
+#include "services/operation/site/site_edit.h"
+#include "services/php/php-cgi/version.h"
+#include "services/web/lighttpd/site.h"
+#include "src/base/log.h"
 #include "src/clusterfile/current.h"
 #include "services/node/vm/feature.h"
 #include "src/base/buffer.h"
@@ -31,6 +35,37 @@ static void print_new_site(const struct site_settings *settings, bool *first)
 		json_string(first, NULL, settings->new_site.word[i]);
 	json_close(first, ']');
 	json_string(first, "new_site_error", settings->mistake ? settings->mistake : "");
+}
+
+/* For `site import`. */
+static void print_sites(const struct cluster *cluster, bool *first)
+{
+	const struct cluster_address *server = site_edit_address(cluster);
+	static struct arena arena;
+
+	json_string(first, "file_server", server ? server->name : "");
+	json_open(first, "php_versions", '[');
+	for (size_t i = 0; php_version_at(i); i++)
+		json_string(first, NULL, php_version_at(i)->number);
+	json_close(first, ']');
+	json_open(first, "sites", '[');
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *site = &cluster->share[i];
+		struct words names = {0};
+		if (!site_names(&arena, site, &names))
+			fatal("list the names of %s", site->name);
+		json_open(first, NULL, '{');
+		json_string(first, "site", site->name);
+		json_string(first, "host", site->host);
+		json_number(first, "user", site->user);
+		json_number(first, "port", site->port);
+		json_open(first, "names", '[');
+		for (size_t k = 0; k < names.count; k++)
+			json_string(first, NULL, names.word[k]);
+		json_close(first, ']');
+		json_close(first, '}');
+	}
+	json_close(first, ']');
 }
 
 /* `own_file`: the caller has named the file, so it may see the secrets in `new-site`. */
@@ -60,8 +95,10 @@ static void print_json(const struct cluster *cluster, const char *text, bool own
 	}
 	json_close(&first, ']');
 	print_host_warnings(cluster, &first);
-	if (own_file)
+	if (own_file) {
 		print_new_site(site_settings(cluster), &first);
+		print_sites(cluster, &first);
+	}
 	json_string(&first, "text", text);
 	json_close(&first, '}');
 }

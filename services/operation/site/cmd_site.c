@@ -23,6 +23,7 @@
 #include "src/cli/view.h"
 #include "src/clusterfile/current.h"
 #include "src/syntax/host.h"
+#include "src/syntax/values.h"
 
 #define DATA	 "/data"
 #define READY_MS 120000
@@ -200,6 +201,20 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 	return site_edit_remove(arena, text, site ? site->section : name);
 }
 
+/* The short names of removed sites that still have their data. */
+static void print_removed(const struct cluster *cluster, bool *first)
+{
+	DIR *data = opendir(DATA);
+
+	json_open(first, "removed", '[');
+	for (const struct dirent *entry = NULL; data && (entry = readdir(data));)
+		if (is_name(entry->d_name) && !cluster_find_share(cluster, entry->d_name))
+			json_string(first, NULL, entry->d_name);
+	json_close(first, ']');
+	if (data)
+		closedir(data);
+}
+
 static void print_json(const struct cluster *cluster)
 {
 	struct statvfs disk;
@@ -219,6 +234,7 @@ static void print_json(const struct cluster *cluster)
 		json_close(&first, '}');
 	}
 	json_close(&first, ']');
+	print_removed(cluster, &first);
 	json_open(&first, "lacks", '[');
 	for (const struct feature *const *feature = features; *feature; feature++)
 		if ((*feature)->lacks && (*feature)->lacks(cluster))

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "services/operation/site/site_edit.h"
+#include "src/cli/commands.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
@@ -93,6 +94,8 @@ static const struct verb verbs[] = {
 	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
+	{"site", cmd_client, "import SOURCE... [KEY=VALUE...] [--replace] [--force] [--yes]",
+	 "move in cPanel archives, or USER@HOST:PATH", .role = VERB_LOCAL},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},
 	{"site", cmd_site, "rename SITE NAME [--yes]", "change the main host name of a site",

@@ -70,8 +70,7 @@ static const char *with_line(struct arena *arena, const char *section, const cha
 				      setting, value));
 }
 
-/* The file server's address with the fewest sites; NULL: there is none. */
-static const struct cluster_address *least_used_address(const struct cluster *cluster)
+const struct cluster_address *site_edit_address(const struct cluster *cluster)
 {
 	const struct cluster_address *best = NULL;
 	size_t fewest = SIZE_MAX;
@@ -100,7 +99,7 @@ static bool is_port_taken(const struct cluster *cluster, uint16_t port)
 const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,
 			  const struct new_site *site)
 {
-	const struct cluster_address *address = least_used_address(cluster);
+	const struct cluster_address *address = site_edit_address(cluster);
 	const char *section = allocated(arena_printf(arena, "\n[site %s]\n", site->host));
 	const uint16_t usual = cluster->ports_by_user ? site_port_of_user(site->user)
 						      : cluster_share_port(site->name);

@@ -26,5 +26,7 @@ const char *site_edit_keys(struct arena *arena, const char *text, const char *na
 /* Drops those keys, and adds lines. `host`: for a new header; NULL: it stays. */
 const char *site_edit_change(struct arena *arena, const char *text, const char *name,
 			     const char *host, const char *dropped, const char *added);
+/* The file server's address with the fewest sites; NULL: there is none. */
+const struct cluster_address *site_edit_address(const struct cluster *cluster);
 
 #endif

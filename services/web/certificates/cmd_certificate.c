@@ -167,8 +167,14 @@ static int put(const struct target *place, const struct cluster_share *share,
 {
 	static char text[PAIR_BYTES_MAX];
 	char path[PAIR_PATH_BYTES], draft[PAIR_PATH_BYTES];
+	const enum pair_kind kind = options->interim ? PAIR_ACME : PAIR_OWN;
 	size_t used = 0;
 
+	if (options->interim && !acme_settings(place->cluster)->directory[0]) {
+		log_warnx("--interim: found no key `acme`, so nothing would replace this "
+			  "certificate");
+		return EXIT_NO;
+	}
 	if (options->arguments == 2 && isatty(0)) {
 		log_warnx("no FILE, and standard input is a terminal");
 		return EXIT_USAGE;
@@ -176,14 +182,13 @@ static int put(const struct target *place, const struct cluster_share *share,
 	for (int i = 2; i < options->arguments || i == 2; i++)
 		if (collect(i < options->arguments ? options->argument[i] : NULL, text, &used) < 0)
 			return EXIT_NO;
-	snprintf(draft, sizeof(draft), "%s/%s", place->store, pair_kinds[PAIR_OWN]);
+	snprintf(draft, sizeof(draft), "%s/%s", place->store, pair_kinds[kind]);
 	if (mkdir(draft, 0700) < 0 && errno != EEXIST) {
 		log_warn("make %s", draft);
 		return EXIT_NO;
 	}
-	snprintf(draft, sizeof(draft), "%s/%s/.%s", place->store, pair_kinds[PAIR_OWN],
-		 share->name);
-	pair_path(path, place->store, share->name, PAIR_OWN);
+	snprintf(draft, sizeof(draft), "%s/%s/.%s", place->store, pair_kinds[kind], share->name);
+	pair_path(path, place->store, share->name, kind);
 	bool good = pair_write(draft, text, used, 0) == 0 && will_do(share, draft);
 	if (good && rename(draft, path) < 0) {
 		log_warn("rename %s to %s", draft, path);

@@ -1,0 +1,176 @@
+"""`site import`, with the real client and a cluster of processes. Moving one customer in took an hour of editing."""
+
+import gzip
+import json
+import socket
+import tarfile
+
+import pytest
+
+from process_cluster import pytestmark  # noqa: F401
+from supervised import wait_for
+from test_tutorial import Installed
+
+import cpanel
+import customers
+import old_server
+
+LINKS = 30
+ROWS = "<?php $db = new mysqli('localhost', '%s', '%s', '%s'); echo implode(' ', $db->query('SELECT * FROM t')->fetch_row());"
+DUMP = "-- MySQL dump 10.13\nCREATE TABLE t ENGINE=MyISAM SELECT 'row' AS a, @@character_set_database AS b;\n%s\n-- Dump completed\n"
+KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43
+
+
+def account(user, more=(), **how):
+    name = f"{user}_db"
+    return cpanel.settings(user, f"{user}.example", **how) | {
+        "homedir/public_html/index.php": ROWS % (name, "old", name), "mysql.sql": cpanel.grants(name, "old"), f"mysql/{name}.sql": DUMP % "",
+        f"mysql/{name}.create": f"CREATE DATABASE `{name}` /*!40100 DEFAULT CHARACTER SET latin1 */;"} | dict(more)
+
+
+def link(target, kind=tarfile.SYMTYPE):
+    return {"type": kind, "linkname": target}
+
+
+class Importing(Installed):
+    def imports(self, *words, code=0):
+        """Without a quota, for which `fill` would wait here."""
+        return json.loads(self.type(f"supervisor -H hosting site import {' '.join(map(str, words))} workers=2 quota= --yes --json", code))
+
+    def pack(self, files, name="cpmove.tar.gz", **how):
+        return cpanel.pack(self.home / name, files, **how)
+
+    def state(self):
+        return self.do("data1", "config").stdout.split(), sorted(self.data.glob("[!.]*")), sorted(self.data.glob(".database/files/*/db.opt"))
+
+
+@pytest.fixture(scope="session")
+def old(tmp_path_factory):
+    with old_server.running(tmp_path_factory.mktemp("old")) as server:
+        server.crawled = customers.set_up(server, LINKS)
+        yield server
+
+
+@pytest.fixture(scope="module")
+def h(old, tmp_path_factory):
+    with Importing(tmp_path_factory.mktemp("operator")) as cluster:
+        cluster.start()
+        cluster.wait_ready()
+        cluster.connect()
+        cluster.add_addresses()
+        cluster.imports(cluster.pack(account("first"), "first.tar.gz"))
+        yield cluster
+
+
+def test_real_applications_respond_as_on_the_old_server(h, old):
+    def connect():
+        return socket.create_connection((h.address("web1"), 80))
+
+    reports = h.imports(*map(old.archive, {application.user for application in customers.APPLICATIONS}))
+    assert not [error for report in reports for error in report["php_errors"]]
+    assert not (different := customers.differences(old.crawled, customers.crawl(connect, LINKS))), different
+    for application in customers.APPLICATIONS:
+        browser = application.browser(connect)
+        assert "moved" in browser.page(application.write(browser, "moved"))
+
+
+def test_all_of_an_account_moves_or_is_in_the_report(h):
+    pem = h.type("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=whole.example -addext subjectAltName=DNS:whole.example -keyout - -days 60")
+    home = {"my sites/addon/index.php": "<?php echo $missing, $_SERVER['DOCUMENT_ROOT'], gmp_init(7), class_exists('Imagick');", "notes.txt": "text",
+            "public_html/soft.txt": link("/home/whole/notes.txt"), "public_html/hard.txt": link("./notes.txt", tarfile.LNKTYPE),
+            "public_html/other": link("/srv/first.example"), "pipe": {"type": tarfile.FIFOTYPE}, "mail/whole.example/info/cur/1": "Dear",
+            ".ssh/authorized_keys": f'{KEY} laptop\ncommand="rrsync" {KEY[:-1]}B\n', ".database/name": "first_example", "caf\udce9\n": "odd"}
+    archive = h.pack(account("whole", {
+        "homedir.tar": h.pack(home, "home.tar", top="./", mode="w").read_bytes(), "cp/whole": "DISK_BLOCK_LIMIT=102400\n",
+        "apache_tls/whole.example": pem,
+        "cron/whole": 'SHELL="/bin/jailshell"\r\nMAILTO=""\n*\t* * * * cd /home/whole && echo "a # b" > ran\n'
+                      '@reboot true\n* * * * * x \\\nuser = 1001\n[site x]\n',
+        "dnszones/whole.example.db": "whole.example. 14400 IN MX 0 mail\nmail IN CNAME whole.example.\n", "psql/stats.tar": "x",
+        "mysql.sql": "GRANT ALL ON `whole\\_%`.* TO 'whole_db'@'localhost';\nGRANT ALL ON `%`.* TO 'whole_new'@'localhost';",
+        "mysql.sql-auth.json": json.dumps({"whole_db": {"localhost": {"pass_hash": cpanel.hashed("old").encode().hex()}}})},
+        addons={"addon.example": "my sites/addon"}, php="ea-php74"))
+    before = h.state()
+    h.type(f"supervisor -H hosting site import {archive}", code=1)
+    assert "quota = 100M" in h.messages and cpanel.hashed("old") not in h.messages and h.state() == before
+    [report] = h.imports(archive)
+    assert report["pages"] == {"whole.example": "200", "addon.example": "200"} and "$missing" in report["php_errors"][0]
+    assert "www.addon.example" in report["dns"][0]
+    for word in ("MX record", "mailbox whole.example/info", "PHP 7.4", "@reboot", "public_html/other", "pipe", "rrsync", "PostgreSQL",
+                 "USER whole_new"):
+        assert word in " ".join(report["not_moved"])
+    assert [h.get("whole.example", path)[1] for path in ("/", "/soft.txt", "/hard.txt")] == ["row latin1", "text", "text"]
+    assert h.get("WWW.Addon.example.:80") == (200, "/home/whole/my sites/addon7")
+    top = h.data / "whole.example"
+    assert (top / "caf\udce9\n").exists() and not (top / "mail").exists() and (h.data / ".certificates/own/whole.example.pem").exists()
+    assert h.state()[0].count("ssh-key") == 1 and top.stat().st_uid != 1001
+    wait_for("its task", lambda: (top / "ran").exists() and (top / "ran").read_text() == "a # b\n", 180)
+
+
+def test_hostile_archives_are_refused_and_stop_no_other(h):
+    def main(text):
+        return {"userdata/main": f"main_domain: evil.example\nparked_domains:\n  - {text}\n"}
+
+    changes = [({"homedir/../../x": ""}, "leads out"), ({"/etc/cron.d/x": ""}, "leads out"),
+               ({"homedir/x": link("/etc/shadow", tarfile.LNKTYPE)}, "leads out"),
+               ({"homedir/a": link("/data"), "homedir/a/x": ""}, "behind that link"), ({"homedir/big": {"size": 1 << 50}}, "has room"),
+               ({"homedir/" + "x" * 99999: ""}, "header is too large"), ({"homedir/x": {"pax_headers": {"size": "-1024"}}}, "damaged"),
+               (main("first.example"), "site first.example has"), (main("www.first.example"), "site first.example has"),
+               (main("'*.first.example'"), "--force allows"), (main("a.example user=1001"), "a host name"), ({"userdata/main": ""}, "no main_domain"),
+               (cpanel.settings("first", "first.example"), "was not imported from here"), ({"mysql/first_db.sql": ""}, "first.example has already"),
+               ({"mysql/mysql.sql": ""}, "does not use itself"), ({"mysql/a`;b.sql": ""}, "name of a database"),
+               ({"userdata/evil.example": "documentroot: /home/evil/../first"}, "a folder in /home/evil"),
+               ({"mysql.sql-auth.json": "[1]"}, "expected JSON"),
+               ({"mysql.sql": "GRANT FILE ON *.* TO 'evil'@'%';"}, "only grants on"), ({"cron/evil": "* * * * * true\n" * 9999}, "KiB")]
+    cases = {h.pack(account("evil", change), f"{number}.tgz"): message for number, (change, message) in enumerate(changes)}
+    whole = gzip.decompress(h.pack(account("evil")).read_bytes())
+    for name, content in {"cut.tar": whole[:5120], "cut.tgz": gzip.compress(whole)[:-4], "a.zip": b"PK", "empty": b""}.items():
+        (h.home / name).write_bytes(content)
+        cases[name] = "damaged"
+    before = h.state()
+    for report, message in zip(h.imports(*cases, "missing", code=1), [*cases.values(), "No such file"], strict=True):
+        assert report["state"] == "refused" and message in report["error"], report
+    assert h.state() == before
+    assert [report["state"] for report in h.imports("0.tgz", h.pack(account("good")), "cut.tgz", code=1)] == ["refused", "imported", "refused"]
+
+
+@pytest.mark.parametrize("dump, message",
+                         [(DUMP % "DROP TABLE first_db.t;", "denied"), (DUMP % "\\! id", "client"), ((DUMP % "")[:-19], "Dump completed")])
+def test_a_dump_that_fails_leaves_nothing(h, dump, message):
+    before = h.state()
+    [report] = h.imports(h.pack(account("evil", {"mysql/evil_db.sql": dump})), code=1)
+    assert report["state"] == "refused" and message in report["error"]
+    assert h.state() == before and h.get("first.example") == (200, "row latin1")
+
+
+def test_an_interrupted_import_keeps_the_site_closed_and_continues(h):
+    archive = h.pack(account("large", {f"homedir/public_html/{number % 50}/{number}": "" for number in range(19000)}))
+    h.type(f"coproc {{ exec supervisor -H hosting site import {archive} quota= --yes 2>&1; }}; "
+           "grep -q 'of 19001 files' <&$COPROC; kill $COPROC_PID; wait")
+    assert h.get("large.example", "/0/0")[0] == 403
+    h.imports(archive)
+    assert "9001 of 9001 files" in h.messages and "loading" not in h.messages and len(list(h.data.glob("large.example/public_html/*/*"))) == 19000
+    h.put("large.example", {"public_html/0/0": "newer"})
+    h.imports(archive)
+    assert h.get("large.example", "/0/0") == (200, "newer")
+
+
+@pytest.mark.parametrize("user, source", [("dan", "root@old:/home/dan"), ("eve", "eve@old:")])
+def test_an_import_by_ssh_is_repeated_for_the_changes(h, old, user, source):
+    site, name = f"{user}.example", f"{user}_db"
+    old.add_domain(user, site)
+    old.add_database(user, name)
+    with open(h.home / ".config/supervisor/clusters/hosting/ssh_config", "a") as file:
+        file.write(old.ssh_config(source.partition("@")[0]))
+    old.run(f"printf '[client]\\nuser={name}\\npassword={old_server.PASSWORD}\\n' > .my.cnf; mysql {name} -e \"CREATE TABLE t SELECT 'old' AS a\"; "
+            "echo echo Welcome > .bashrc; echo '@daily true' | crontab -; cd public_html; cat > index.php; mkdir d; touch ./--gone same d/x",
+            user, ROWS % (name, old_server.PASSWORD, name))
+    words = (source, f"site={site}", f"databases={name}")
+    h.imports(*words)
+    assert h.get(site) == (200, "old") and "@daily" in h.state()[0]
+    h.put(site, {"public_html/upload": "kept"})
+    h.change(rf"\[site {site}\]", rf"\g<0>\ncron = @weekly {user}")
+    old.run(f"mysql {name} -e \"UPDATE t SET a = 'new'\"; crontab -r; cd public_html; rm -r ./--gone d; echo -n file > d", user)
+    h.imports(*words)
+    assert "OVERWRITE" in h.messages and "1 of 1 files" in h.messages and "@daily" not in h.state()[0] and user in h.state()[0]
+    assert [h.get(site, path)[1] for path in ("/", "/d", "/upload")] == ["new", "file", "kept"] and h.get(site, "/--gone")[0] == 404
+    assert "can't cd" in h.imports(f"{source}x", "site=x.example", code=1)[0]["error"]
