@@ -95,18 +95,19 @@ def test_sendmail_fails_without_a_recipient(site):
 
 def test_the_lines_of_a_crontab_run_as_they_are():
     then = datetime.datetime.now(zoneinfo.ZoneInfo("Asia/Tokyo")) - datetime.timedelta(minutes=5)
-    lines = ['SHELL="/usr/local/cpanel/bin/jailshell"', "* * * * * cd /home/shop && /usr/local/bin/php task.php $(date +\\%Y) 0 >/dev/null 2>&1",
+    lines = ['SHELL="/usr/local/cpanel/bin/jailshell"', "* * * * * cd /home/shop && /usr/local/bin/php task.php $(date +\\%Y) 0 >/dev/null 2>&1 &",
              f"{then:%M %H} * * * touch by-utc", "CRON_TZ=Asia/Tokyo", f"{then:%M %H} * * * cat >input%one%two", "MAILTO = 'ann@x.example'",
-             "@hourly exec 3>lock; flock 3; sleep 9999 &", '* * * * * echo "to $MAILTO" >&2; exit 4']
+             "@hourly exec 3>lock; flock 3; (sleep 9999 &)", '* * * * * echo "to $MAILTO" >&2; exit 4']
     tasks = Tasks("".join(f"cron = {line}\n" for line in lines) + KEYS)
     change_cluster(tasks, top=RELAY)
     with tasks:
         tasks.put_back(7200)
         tasks.ctl("start", "cron@b.example")
-        wait_for("their ends", lambda: all(f"{end}: ended" in tasks.log() for end in ("2>&1", "%two", "9999 &", "exit 4")))
+        wait_for("their ends", lambda: all(f"{end}: ended" in tasks.log() for end in ("2>&1 &", "%two", "9999 &)", "exit 4")))
         assert tasks.done()[0]["args"][0].isdecimal() and "done with" not in tasks.log() and "with exit code 4" in tasks.log()
         assert (top(tasks) / "input").read_text() == "one\ntwo\n" and not (top(tasks) / "by-utc").exists()
         assert subprocess.run(["flock", "-w", "60", top(tasks) / "lock", "true"]).returncode == 0
+        assert "killed the background processes" in tasks.log()
         assert take_mail(top(tasks))["ann@x.example"].endswith("\n\nto ann@x.example\n")
 
 

@@ -34,6 +34,8 @@ static bool kill_children(void)
 
 void orphans_kill(void)
 {
+	bool any = false;
+
 	for (pid_t ended = 0; (ended = waitpid(-1, NULL, WNOHANG)) >= 0;) {
 		if (ended > 0)
 			continue;
@@ -43,5 +45,8 @@ void orphans_kill(void)
 			return;
 		}
 		wait(NULL);
+		any = true;
 	}
+	if (any)
+		log_warnx("killed the background processes of a command that has ended");
 }

@@ -4,7 +4,7 @@
 
 /* From now on, descendants whose parents end become children of this process. */
 void orphans_adopt(void);
-/* Kills all descendants, and waits for them. Logs it if that is not allowed. */
+/* Kills all descendants, and waits for them. Logs that, or that it is not allowed. */
 void orphans_kill(void);
 
 #endif
