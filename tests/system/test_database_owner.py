@@ -164,3 +164,11 @@ def test_rounded_floats_are_named_and_replace_no_exact_ones(h):
     assert re.findall(r"FLOAT values of (\S+)", h.owner(0, "", "dump")) == ["`places`.`lat`"]
     assert "is not undone" in h.owner(1, "NONSENSE", "load", "--force")
     assert h.ask(SITE, "SELECT ROUND(lat, 6) FROM places") == "52.520008"
+
+
+def test_an_owner_names_one_of_his_extra_databases(h):
+    h.as_root(f"CREATE DATABASE old; CREATE DATABASE other; GRANT ALL ON old.* TO {NAME}")
+    said = h.owner(0, "CREATE TABLE t SELECT 'loaded' AS a", "load", "old")
+    assert "loaded" in h.owner(0, "", "dump", "old") and h.is_as_it_was()
+    h.owner(0, "", *re.search("before this load: database (.*)", said)[1].split())
+    assert h.as_root("SHOW TABLES FROM old") == "" and "found no database other" in h.owner(1, "", "dump", "other")

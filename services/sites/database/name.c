@@ -21,9 +21,9 @@
 #define NAME_DRAFT   "name.new"
 #define SHARES	     "/data"
 #define ENVIRONMENTS "/run/database-names"
-#define EXTRA_NAMES              \
-	"SELECT " EXTRA_DATABASE \
-	" FROM mysql.db WHERE Host = '%' AND User <> '' AND " EXTRA_DATABASE " <> User"
+#define EXTRA_NAMES                                                                \
+	"SELECT " EXTRA_DATABASE " FROM mysql.db WHERE Host = '%' AND User <> '' " \
+	"EXCEPT " NAME_USERS
 
 int server_names_ask(struct server_names *names, struct client *client, int stop)
 {

@@ -142,12 +142,14 @@ static void read_account(struct server_view *view, const char *line, bool found[
 		return;
 	read_programs(view, line);
 	if (sscanf(line, "%15s %255s %u %u %u %u %u %64s", kind, name, &grow, &alter, &temporary,
-		   &event, &count, database) != 8 ||
-	    !(site = site_of_account(view, name)))
+		   &event, &count, database) != 8)
+		return;
+	const bool is_main = strcmp(kind, "account") == 0;
+	if (!(site = is_main ? site_of_account(view, name) : site_called(view, name)))
 		return;
 	const unsigned granted =
 		grow * MAY_GROW | alter * MAY_ALTER | temporary * MAY_TEMPORARY | event * MAY_EVENT;
-	if (strcmp(kind, "account") == 0) {
+	if (is_main) {
 		site->granted = granted;
 		site->granted_connections = count;
 		found[site - view->site] = true;
