@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from clusters import ClientError
 
-HOST = re.compile(r"(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z0-9-]+")
+HOST = re.compile(r"(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*")
 SQL_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*")
 NOTES_MAX = 200
 

@@ -120,7 +120,15 @@ class Move:
         self.save()
         first = {key: values for key, values in keys.items() if key not in LATER} | {"database-user": users}
         words = [f"{key}={value}" for key, values in first.items() for value in values] + [f"{key}=" for key in self.job.omitted]
-        run(self.transport, "site", "add", self.account.name, "closed=/", *words, "--yes")
+        try:
+            # The plan may be hours old.
+            if "existed before" in run(self.transport, "site", "add", self.account.name, "closed=/", *words, "--yes").stderr:
+                run(self.transport, "site", "remove", self.job.site, "--yes")
+                raise ClientError(f"a removed site {self.account.name} still has its data: see `site purge`")
+        except ClientError as error:
+            if not isinstance(error, Unreachable):
+                self.journal.with_suffix(".json").unlink()
+            raise
 
     def add_databases(self) -> None:
         """The users of the last import may still name the earlier ones."""
@@ -194,6 +202,7 @@ class Move:
         if self.account.certificate and not self.progress.was_open:
             self.put_certificate()
         self.progress.was_open = True
+        self.save()
         self.set_keys({key: self.job.keys.get(key, []) for key in LATER}
                       | {"databases": self.progress.keys["databases"], "suspended": ["yes"] * self.account.suspended})
         self.progress.done = True

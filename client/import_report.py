@@ -85,5 +85,5 @@ def complete(report: Report, transport: Transport, job: Job, summary: Summary) -
     for host in hosts.values():
         report.pages[host] = "suspended" if job.account.suspended else front_page(transport, job, host, summary, 2 if report.pages else TRIES)
     report.php_errors = php_errors(transport, job)
-    names = next(site["names"] for site in summary["sites"] if site["site"] == job.site)
+    names = next(site["names"] for site in summary["sites"] if site["host"] == job.account.name)
     report.dns = [f"point {' '.join(names)} at {web_addresses(summary)}, and remove old AAAA records"]

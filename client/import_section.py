@@ -84,6 +84,10 @@ def is_section_of(section: str, name: str) -> bool:
     return cluster_file.site_of(section).lower() == name
 
 
+def is_closed(summary: Summary, name: str) -> bool:
+    return any("/" in cluster_file.values(part, "closed") for part in cluster_file.sections(summary["text"]) if is_section_of(part, name))
+
+
 def with_site(summary: Summary, account: Account, keys: Keys) -> Summary:
     """As if the site had only these keys. A cron line or the like that the program refuses is removed from them."""
     others = "".join(part for part in cluster_file.sections(summary["text"]) if not is_section_of(part, account.name))

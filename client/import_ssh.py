@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import re
+import resource
 import shlex
 import subprocess
 import tarfile
@@ -19,6 +20,7 @@ from transport import ALWAYS, DEFAULTS, own_settings
 
 SOURCE = re.compile(r"((?:[\w.-]+@)?\w[\w.-]*):(.*)")
 BEGIN = b"-- supervisor --\n"  # a login script may print before it
+MESSAGES_BYTES = 64 << 20
 KINDS = {"f": tarfile.REGTYPE, "d": tarfile.DIRTYPE, "l": tarfile.SYMTYPE}
 PRELUDE = """\
 sql() { "$(command -v mariadb || echo mysql)" -NBre "$1"; }
@@ -67,6 +69,7 @@ class Server:
                                   stdin=stdin, stdout=subprocess.PIPE, stderr=messages) as process:
                 assert process.stdout
                 try:
+                    resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (MESSAGES_BYTES, MESSAGES_BYTES))
                     if any(process.stdout.readline(BLOCK_BYTES) == BEGIN for _ in range(200)):
                         yield process.stdout
                         process.stdout.close()

@@ -50,6 +50,8 @@ class Planner:
     def progress_of(self, source: Source, name: str) -> Progress:
         """Of a site that exists. Only the operator can say that another source is of the same customer."""
         progress = import_move.read_progress(self.transport, name)
+        if not progress.was_open and not import_section.is_closed(self.summary, name):
+            progress = Progress()  # somebody has opened it by hand, or has added another one
         if progress.source != source.identity and not (self.command.has("--replace") and self.site == name):
             raise ClientError(f"the site {name} exists, and was not imported from here; `site={name} --replace` overwrites it")
         if progress.source != source.identity or source.is_live:
@@ -72,12 +74,12 @@ class Planner:
             raise ClientError(f"found the site {account.name}, expected {self.site or 'each site once'}")
         if not account.files:
             raise ClientError("found no files in the home")
-        exists = import_section.find_site(self.summary, account.name) is not None
+        exists = bool(present := import_section.find_site(self.summary, account.name))
         progress = self.progress_of(source, account.name) if exists else Progress(source.identity)
         import_section.check_names(self.summary, account, self.command.has("--force") or progress.done)
         keys = import_section.keys_of(account, self.given, self.summary, self.disk_bytes)
         summary = import_section.with_site(self.summary, account, keys)
-        site, needed = summary["sites"][-1]["site"], 0 if exists else import_files.needed_bytes(account)
+        site, needed = (present or summary["sites"][-1])["site"], 0 if exists else import_files.needed_bytes(account)
         if site in self.removed:
             raise ClientError(f"a removed site {account.name} still has its data: see `site purge`")
         if needed > max(self.room, 0):

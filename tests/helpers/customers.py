@@ -118,7 +118,7 @@ class WordPress(Application):
             values = {"DB_NAME": "ann_wp", "DB_USER": "ann_wp", "DB_PASSWORD": PASSWORD, "DB_HOST": "localhost", "DB_CHARSET": "utf8mb4",
                       "DISABLE_WP_CRON": 1, "WP_HTTP_BLOCK_EXTERNAL": 1, "WP_CONTENT_DIR": "/home/ann/public_html/wp-content", **more}
             (folder / "wp-config.php").write_text("<?php " + "".join(f"define('{key}', {value!r});\n" for key, value in values.items())
-                                                  + "$table_prefix = 'wp_'; require ABSPATH . 'wp-settings.php';")
+                                                  + "$table_prefix = 'wp_';\nrequire ABSPATH . 'wp-settings.php';")
 
         server.add_database("ann", "ann_wp")
         configure(WP_SITEURL="http://blog.example")
@@ -209,6 +209,7 @@ class OpenCart(Application):
                    "bob")
         server.run("mysql bob_shop",
                    text="UPDATE oc_setting SET value = `key` = 'config_seo_url' WHERE `key` IN ('config_seo_url', 'config_currency_auto')")
+        server.run("mysql bob_shop", text="UPDATE oc_banner_image SET sort_order = banner_image_id")  # MyISAM and InnoDB order ties differently
 
     def log_in(self, browser):
         token = re.search(r"user_token=\w+", browser.submit("admin/", "password", {"username": "bob", "password": "secret"}))[0]

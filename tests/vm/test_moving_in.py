@@ -22,7 +22,7 @@ LINKS = 5
 TOOLS = """set -e; cd /home/ann; export MYSQL_PWD='%s'
 for host in localhost 127.0.0.1; do mysql --no-defaults --host=$host -u ann_wp -Nse 'SELECT COUNT(*) FROM wp_blogs' ann_wp; done
 mysqldump -u ann_wp ann_wp wp_blogs | grep -c /second/
-php -dsession.save_path=/var/cpanel/php/sessions/ea-php82 -r 'session_id("own"); session_start();'; ls .sessions/sess_own"""
+[ -f .sessions/sess_$(php -dsession.save_path=/var/cpanel/php/sessions/ea-php82 -r 'session_start(); echo session_id();') ]"""
 EXTENSIONS = """<?php $picture = new Imagick(); $picture->newImage(8, 8, 'red');
 foreach (['png', 'jpeg', 'webp'] as $format)
     { $picture->setImageFormat($format); echo getimagesizefromstring($picture->getImageBlob())['mime'], ' '; }
@@ -94,7 +94,7 @@ def test_a_crawl_finds_what_the_old_server_had(provider):
 
 
 def test_scripts_find_their_database_and_cpanels_session_folder(provider):
-    assert provider.do("run", "blog.example", "--", "sh", "-c", TOOLS % old_server.PASSWORD).split() == ["2", "2", "1", ".sessions/sess_own"]
+    assert provider.do("run", "blog.example", "--", "sh", "-c", TOOLS % old_server.PASSWORD).split() == ["2", "2", "1"]
 
 
 def test_both_php_versions_have_the_extensions_of_shops(provider):
@@ -143,6 +143,8 @@ def test_they_survive_a_power_cut_of_each_role(provider):
 def test_a_restore_brings_back_their_backup(provider):
     sites = [site["site"] for site in json.loads(provider.do("site", "list", "--json"))["sites"][2:]]
     provider.change("\ncluster =", f"\nbackup = rest:http://{OUTSIDE}:8000/hosting\ncluster =")
+    for node in ("web1", "php1"):  # the data nodes need the host's processors
+        provider.cluster.demo("kill", node)
     wait_for("the first backups", lambda: time.sleep(15) or all(job["last_good"] for job in json.loads(provider.do("backup", "list", "--json"))
                                                                 if job["site"] in sites), full.LONG_S)
     spam = provider.write("spam")
