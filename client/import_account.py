@@ -9,7 +9,7 @@ from clusters import ClientError
 
 HOST = re.compile(r"(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*")
 SQL_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*")
-NOTES_MAX = 200
+NOTES_MAX, HOSTS_MAX, DATABASES_MAX = 200, 1000, 64
 
 
 @dataclasses.dataclass
@@ -50,9 +50,13 @@ class Account:
         if not (path + "/").startswith(self.home + "/") or not re.fullmatch(r'[^"\\]+', path) or not path.isprintable():
             raise ClientError(f"{host}: found the document root {path!r}, expected a folder in {self.home}")
         self.roots[host] = path.removeprefix(self.home) or "/"
+        if len(self.roots) > HOSTS_MAX:
+            raise ClientError(f"found more than {HOSTS_MAX} host names")
 
     def add_database(self, name: str, size: int) -> None:
         self.databases[checked(SQL_NAME, name, "the name of a database")] = size
+        if len(self.databases) > DATABASES_MAX:
+            raise ClientError(f"found more than {DATABASES_MAX} databases")
 
     def read_crontab(self, text: str) -> None:
         for line in (line.replace("\t", " ").strip() for line in text.split("\n")):

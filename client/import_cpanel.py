@@ -168,12 +168,14 @@ class Archive:
             if path.startswith(HOME) and home.takes(path.removeprefix(HOME), info.type):
                 home.count(info.size, room)
                 read_code(account, entry)
-                links |= {path.removeprefix(HOME): info.linkname} if info.issym() else {}
+                links |= {path.removeprefix(HOME): home.remember(info.linkname)} if info.issym() else {}
             elif info.isdir():
                 continue
             elif dump := DUMP.fullmatch(path):
                 account.add_database(dump[1], info.size)
                 home.count(0, room)
+                if not info.size:
+                    account.leave(f"THE TABLES of {dump[1]}: its dump is empty")
             elif SETTINGS.fullmatch(path):
                 if (used := used + info.size + 4096) > SETTINGS_BYTES:
                     raise ClientError(f"found more than {SETTINGS_BYTES >> 20} MiB of settings")

@@ -16,6 +16,7 @@ from import_tar import Entry
 
 FILE_BYTES = 8192  # a quota allows one file for so many bytes
 BATCH_BYTES, BATCH_FILES = 256 << 20, 10000  # an interrupted import repeats one batch
+NAMES_BYTES, NAME_OVERHEAD = 1 << 30, 150  # in the memory of this machine: about five million files
 OF_CLUSTER = (".sessions", ".partial", ".mail", ".cron", ".served-by", ".logs", ".database")  # src/site/served.h
 LEFT_OUT = {re.escape(name): f"{name}, whose name the cluster uses" for name in OF_CLUSTER}
 LEFT_OUT[r"\.ssh"] = "the folder .ssh, except its authorized keys"
@@ -29,7 +30,7 @@ class Home:
     def __init__(self, account: Account, of_panel: bool) -> None:
         self.account = account
         self.left_out = [(re.compile(rf"{pattern}(/|\Z)"), text) for pattern, text in (LEFT_OUT | (OF_PANEL if of_panel else {})).items()]
-        self.is_folder = {"": True}
+        self.is_folder, self.names_bytes = {"": True}, 0
 
     def takes(self, path: str, kind: bytes) -> bool:
         for pattern, text in self.left_out:
@@ -43,8 +44,15 @@ class Home:
             return False
         return bool(path)
 
+    def remember(self, name: str) -> str:
+        self.names_bytes += len(name) + NAME_OVERHEAD
+        if self.names_bytes > NAMES_BYTES:
+            raise ClientError(f"found too many files: their names take more than {NAMES_BYTES >> 20} MiB")
+        return name
+
     def _claim(self, path: str, is_folder: bool) -> None:
         if path not in self.is_folder:
+            self.remember(path)
             self._claim(posixpath.dirname(path), True)
         elif not (is_folder and self.is_folder[path]):
             raise ClientError(f"found {path!r} twice, or files behind that link")

@@ -125,7 +125,8 @@ def test_hostile_archives_are_refused_and_stop_no_other(h):
                ({"mysql/mysql.sql": ""}, "does not use itself"), ({"mysql/a`;b.sql": ""}, "name of a database"),
                ({"userdata/evil.example": "documentroot: /home/evil/../first"}, "a folder in /home/evil"),
                ({"mysql.sql-auth.json": "[1]"}, "expected JSON"),
-               ({"mysql.sql": "GRANT FILE ON *.* TO 'evil'@'%';"}, "only grants on"), ({"cron/evil": "* * * * * true\n" * 9999}, "KiB")]
+               ({"mysql.sql": "GRANT FILE ON *.* TO 'evil'@'%';"}, "only grants on"), ({f"mysql/d{n}.sql": "" for n in range(65)}, "than 64"),
+               ({"cron/evil": "* * * * * true\n" * 9999}, "KiB")]
     cases = {h.pack(account("evil", change), f"{number}.tgz"): message for number, (change, message) in enumerate(changes)}
     whole = gzip.decompress(h.pack(account("evil")).read_bytes())
     for name, content in {"cut.tar": whole[:5120], "cut.tgz": gzip.compress(whole)[:-4], "a.zip": b"PK", "empty": b""}.items():
