@@ -236,13 +236,13 @@ def test_a_site_gets_its_password_back(databases):
 
 def test_a_failed_statement_puts_no_password_into_the_log(databases):
     """The client repeated the statement, and `support` collects this log."""
-    databases.as_root("RENAME TABLE mysql.db TO mysql.away")
+    databases.as_root("ALTER TABLE mysql.global_priv RENAME COLUMN Priv TO away")
     try:
         databases.worker("failing", "tend", SOCKET, str(databases.shares), *SITES)
         wait_for("the error", lambda: "not all made" in databases.log("failing"))
     finally:
-        databases.as_root("RENAME TABLE mysql.away TO mysql.db")
-    assert "mysql.db" in databases.log("failing") and not any(password(site) in databases.log("failing") for site in SITES)
+        databases.as_root("ALTER TABLE mysql.global_priv RENAME COLUMN away TO Priv")
+    assert "'Priv'" in databases.log("failing") and not any(password(site) in databases.log("failing") for site in SITES)
 
 
 def test_whoever_tends_the_next_server_waits_for_the_lease(databases):

@@ -312,7 +312,7 @@ def test_a_page_gets_nothing_of_another_site(wall):
              for name, text in {"look.php": page, "x.inc": "<?php return 'included';"}.items()}
 
     def cage_that_shows_all(text):
-        return text.replace("hidden = /srv ", "hidden = ").replace("/srv/%i", "/srv").replace("save_path=/srv/", "save_path=/srv/%i/")
+        return text.replace(" /srv /etc/", " /etc/").replace("/srv/%i", "/srv").replace("save_path=/srv/", "save_path=/srv/%i/")
 
     others = {"a.example": "b.example", "b.example": "a.example"}
     with site(pages, cage_that_shows_all if wall == "user" else lambda text: text) as s:

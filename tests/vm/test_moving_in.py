@@ -59,7 +59,7 @@ class Provider:
         if isinstance(application, customers.Kanboard):
             application.log_in(browser)
         status, body = browser.ask(path)
-        return status == 200 and word.encode() in body
+        return status == 200 and word.encode() in body and b"This topic does not exist" not in body  # DokuWiki has no 404
 
 
 @pytest.fixture(scope="module")
@@ -105,7 +105,7 @@ def test_both_php_versions_have_the_extensions_of_shops(provider):
 
 
 def test_a_missing_htaccess_costs_no_request(provider, measured):
-    """Apache looks for one in each of five folders."""
+    """Five folders on this path have none."""
     cluster, path = provider.cluster, "/wp-includes/js/jquery/ui/core.min.js"
 
     def asked():
