@@ -97,7 +97,7 @@ def test_every_library_is_in_the_image(images, role):
             assert (root / interpreter.lstrip("/")).exists(), f"{path} wants {interpreter}"
         for name in needed:
             # Character sets have some of their own beside them.
-            places = (root / "lib" / ("x86_64-debian-12" if re.search(r"php8\.2|debian-12", path) else "x86_64-linux-gnu"), pathlib.Path(path).parent)
+            places = (root / "lib" / ("x86_64-debian-12" if re.search(r"(php|extensions)8\.2|debian-12", path) else "x86_64-linux-gnu"), pathlib.Path(path).parent)
             assert any((place / name).exists() for place in places) or name.startswith("ld-linux"), f"{path} wants {name}"
             checked += 1
     assert checked > 3
