@@ -11,6 +11,7 @@ The folder `imports` of the cluster, on this machine, has the progress.
 import contextlib
 import dataclasses
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -31,6 +32,7 @@ from import_section import LATER, Keys
 from import_tar import Entry
 from transport import Transport, Unreachable
 
+LOAD_S, LOAD_BYTES_PER_S = 3600, 50000  # the server sets no time limit for a load, and a dump can sleep
 USERS_AT_ONCE = 32  # a command has at most 64 arguments
 # It runs as the site. A folder stays if the site has put files of its own there.
 DELETE = """$code = 0;
@@ -84,12 +86,12 @@ def read_progress(transport: Transport, name: str) -> Progress:
     return Progress(**json.loads(path.read_bytes())) if path.exists() else Progress()
 
 
-def run(transport: Transport, *words: str, stdin: IO[bytes] | None = None) -> "subprocess.CompletedProcess[str]":
+def run(transport: Transport, *words: str, stdin: IO[bytes] | None = None, seconds: int | None = None) -> "subprocess.CompletedProcess[str]":
     """On the node that is in charge now."""
     if stdin:
         stdin.flush()
         stdin.seek(0)
-    done = transport.capture(routing.choose(transport, Command(list(words))), words, None, stdin)
+    done = transport.capture(routing.choose(transport, Command(list(words))), words, seconds, stdin)
     if done.returncode != 0:
         raise ClientError(f"{' '.join(words[:3])} has failed:\n{(done.stderr or done.stdout).strip().replace('supervisor: ', '')[-2000:]}")
     return done
@@ -142,7 +144,8 @@ class Move:
                 packer.writelines(blocks)
                 packer.close()
                 # A site that was never open has nothing to lose, and a trial would double the time.
-                run(self.transport, "database", "load", f"{self.job.site}/{name}", *["--force"] * (not self.progress.was_open), stdin=file)
+                run(self.transport, "database", "load", f"{self.job.site}/{name}", *["--force"] * (not self.progress.was_open), stdin=file,
+                    seconds=LOAD_S + os.fstat(file.fileno()).st_size // LOAD_BYTES_PER_S)
             self.progress.loaded.append(name)
             self.save()
 
