@@ -69,6 +69,6 @@ void live_change(struct instance *instance, const struct service_def *before)
 	else
 		write_files(now, before);
 	if (!same_ports(&before->cage, &now->cage) && instance->cgroup_fd >= 0 &&
-	    ports_attach(&now->cage, instance->cgroup_fd) < 0)
+	    ports_attach(now, instance->cgroup_fd) < 0)
 		log_warn("%s: change its ports", now->name);
 }

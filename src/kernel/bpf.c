@@ -60,22 +60,87 @@ int bpf_attach(int program, uint32_t target, uint32_t attach_type, uint32_t flag
 	return bpf_call(BPF_LINK_CREATE, &attributes);
 }
 
-int bpf_confine(int cgroup_fd, uint32_t type, uint32_t attach_type, const struct bpf_insn *insn,
-		size_t count)
+static int load_and_attach(union bpf_attr *load, int cgroup_fd, uint32_t flags, int replaced)
 {
-	union bpf_attr load, attach;
+	union bpf_attr attach;
 
-	describe(&load, type, attach_type, insn, count);
-	int program = bpf_call(BPF_PROG_LOAD, &load);
+	int program = bpf_call(BPF_PROG_LOAD, load);
 	if (program < 0)
 		return -1;
 	memset(&attach, 0, sizeof(attach));
 	attach.target_fd = (uint32_t)cgroup_fd;
 	attach.attach_bpf_fd = (uint32_t)program;
-	attach.attach_type = attach_type;
+	attach.attach_type = load->expected_attach_type;
+	attach.attach_flags = replaced < 0 ? flags : flags | BPF_F_REPLACE;
+	attach.replace_bpf_fd = replaced < 0 ? 0 : (uint32_t)replaced;
 	int result = bpf_call(BPF_PROG_ATTACH, &attach);
 	int error = errno;
 	close(program);
+	errno = error;
+	return result;
+}
+
+int bpf_confine(int cgroup_fd, uint32_t type, uint32_t attach_type, const struct bpf_insn *insn,
+		size_t count)
+{
+	union bpf_attr load;
+
+	describe(&load, type, attach_type, insn, count);
+	return load_and_attach(&load, cgroup_fd, 0, -1);
+}
+
+/* The attached program whose name agrees in the first `length` bytes, or -1. */
+static int open_shared(int cgroup_fd, struct bpf_shared which, size_t length)
+{
+	uint32_t id[64] = {0}; /* the kernel's BPF_CGROUP_MAX_PROGS */
+	union bpf_attr list, ask;
+
+	memset(&list, 0, sizeof(list));
+	list.query.target_fd = (uint32_t)cgroup_fd;
+	list.query.attach_type = which.attach_type;
+	list.query.prog_ids = pointer(id);
+	list.query.prog_cnt = sizeof(id) / sizeof(id[0]);
+	if (bpf_call(BPF_PROG_QUERY, &list) < 0)
+		return -1;
+	for (uint32_t i = 0; i < list.query.prog_cnt; i++) {
+		struct bpf_prog_info info;
+		memset(&info, 0, sizeof(info));
+		memset(&ask, 0, sizeof(ask));
+		ask.prog_id = id[i];
+		const int program = bpf_call(BPF_PROG_GET_FD_BY_ID, &ask);
+		if (program < 0)
+			continue;
+		ask.info.bpf_fd = (uint32_t)program;
+		ask.info.info_len = sizeof(info);
+		ask.info.info = pointer(&info);
+		if (bpf_call(BPF_OBJ_GET_INFO_BY_FD, &ask) == 0 &&
+		    strncmp(info.name, which.name, length) == 0)
+			return program;
+		close(program);
+	}
+	return -1;
+}
+
+bool bpf_shared_exists(int cgroup_fd, struct bpf_shared which)
+{
+	const int program = open_shared(cgroup_fd, which, BPF_OBJ_NAME_LEN);
+
+	if (program >= 0)
+		close(program);
+	return program >= 0;
+}
+
+int bpf_shared_attach(int cgroup_fd, struct bpf_shared which, const struct bpf_insn *insn,
+		      size_t count)
+{
+	const int old = open_shared(cgroup_fd, which, strcspn(which.name, ".") + 1);
+	union bpf_attr load;
+
+	describe(&load, which.type, which.attach_type, insn, count);
+	memcpy(load.prog_name, which.name, strnlen(which.name, BPF_OBJ_NAME_LEN - 1));
+	const int result = load_and_attach(&load, cgroup_fd, BPF_F_ALLOW_MULTI, old), error = errno;
+	if (old >= 0)
+		close(old);
 	errno = error;
 	return result;
 }

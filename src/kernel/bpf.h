@@ -3,6 +3,7 @@
 #define SUPERVISOR_KERNEL_BPF_H
 
 #include <linux/bpf.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,6 +27,20 @@ int bpf_attach(int program, uint32_t target, uint32_t attach_type, uint32_t flag
  * async-signal-safe. 0, or -1 with errno. */
 int bpf_confine(int cgroup_fd, uint32_t type, uint32_t attach_type, const struct bpf_insn *insn,
 		size_t count);
+
+/*
+ * Programs that hold for all cgroups below one, after those of bpf_confine(). They stay as long as
+ * the cgroup. A name has fewer than BPF_OBJ_NAME_LEN letters, digits and dots.
+ */
+struct bpf_shared {
+	uint32_t type, attach_type;
+	const char *name;
+};
+bool bpf_shared_exists(int cgroup_fd, struct bpf_shared which);
+/* It replaces the program whose name is the same up to the dot. 0, or -1 with errno. */
+int bpf_shared_attach(int cgroup_fd, struct bpf_shared which, const struct bpf_insn *insn,
+		      size_t count);
+
 /* Puts another program in the place of that of a link, in one step. */
 int bpf_replace(int link, int program);
 

@@ -383,8 +383,11 @@ static void confine_cgroup(const struct child *child)
 	if (cage->on >> CAGE_DEVICES & 1 && devices_attach(&cage->devices, fd) < 0 &&
 	    !(cage->optional >> CAGE_DEVICES & 1))
 		fail(child, STAGE_DEVICES, 0);
-	if (cage->on & PORTS_BITS && ports_attach(cage, fd) < 0 &&
+	if (cage->on & PORTS_BITS && ports_attach(child->service, fd) < 0 &&
 	    cage->on & PORTS_BITS & ~cage->optional)
+		fail(child, STAGE_PORTS, 0);
+	errno = child->slice_error;
+	if (errno && !(cage->optional >> CAGE_TCP_CONNECTIONS & 1))
 		fail(child, STAGE_PORTS, 0);
 }
 

@@ -15,6 +15,7 @@ struct child {
 	const struct sandbox_plan *plan;
 	int error_fd;	  /* write end of the error pipe */
 	int learn_fd;	  /* context->learn_fd, once it has its place; -1: none */
+	int slice_error;  /* of ports_prepare_slice() */
 	int pid_error;	  /* errno: why it has no process namespace of its own; 0: nothing wrong */
 	bool join_cgroup; /* not born in it: clone3 was not to be had */
 };

@@ -1,7 +1,9 @@
 #include "src/process/ports.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -19,6 +21,8 @@ struct program {
 	struct bpf_insn insn[INSNS_MAX];
 	size_t used;
 };
+
+static const struct words none;
 
 static void add(struct program *program, struct bpf_insn insn)
 {
@@ -62,11 +66,8 @@ static void add_map_call(struct program *program, int map, int helper)
 	add(program, BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, helper));
 }
 
-/*
- * `tcp-connections`: the open sockets are the keys of a map that has room for just so many. This
- * makes the map, and attaches the program that removes a socket when it is closed. -1 with errno.
- */
-static int count_connections(struct program *program, uint32_t most, int cgroup_fd)
+/* `tcp-connections`: the open sockets are the keys of a map that has room for just so many. */
+static int make_map(uint32_t most)
 {
 	union bpf_attr create;
 
@@ -75,12 +76,25 @@ static int count_connections(struct program *program, uint32_t most, int cgroup_
 	create.key_size = create.value_size = sizeof(uint64_t);
 	create.max_entries = most;
 	create.map_flags = BPF_F_NO_PREALLOC;
-	const int map = bpf_call(BPF_MAP_CREATE, &create);
-	if (map < 0)
-		return -1;
+	return bpf_call(BPF_MAP_CREATE, &create);
+}
+
+/* It removes a socket from the map when it is closed. */
+static void write_release(struct program *program, int map)
+{
 	program->used = 0;
 	add_map_call(program, map, BPF_FUNC_map_delete_elem);
 	add_return(program, true);
+}
+
+/* For a service without a slice. Returns the map, or -1 with errno. */
+static int count_connections(struct program *program, uint32_t most, int cgroup_fd)
+{
+	const int map = make_map(most);
+
+	if (map < 0)
+		return -1;
+	write_release(program, map);
 	if (bpf_confine(cgroup_fd, BPF_PROG_TYPE_CGROUP_SOCK, BPF_CGROUP_INET_SOCK_RELEASE,
 			program->insn, program->used) == 0)
 		return map;
@@ -138,13 +152,58 @@ static void write_program(struct program *program, const struct words *deny,
 	}
 }
 
-int ports_attach(const struct cage *cage, int cgroup_fd)
+/* The programs' name has the port and the limit. While it stays, so does the map. */
+static int count_in_slice(const struct cage *cage, int slice)
 {
-	static const struct words none;
 	static struct program program;
+	char name[BPF_OBJ_NAME_LEN];
+	const struct bpf_shared hook[] = {
+		{BPF_PROG_TYPE_CGROUP_SOCK, BPF_CGROUP_INET_SOCK_RELEASE, name},
+		{BPF_PROG_TYPE_CGROUP_SOCK_ADDR, BPF_CGROUP_INET4_CONNECT, name},
+		{BPF_PROG_TYPE_CGROUP_SOCK_ADDR, BPF_CGROUP_INET6_CONNECT, name},
+	};
+	const size_t hooks = sizeof(hook) / sizeof(hook[0]);
+	size_t found = 0;
+
+	snprintf(name, sizeof(name), "%x.%x", (uint16_t)cage->counted_port, cage->connections_max);
+	while (found < hooks && bpf_shared_exists(slice, hook[found]))
+		found++;
+	if (found == hooks)
+		return 0;
+	const int map = make_map(cage->connections_max);
+	if (map < 0)
+		return errno;
+	write_release(&program, map);
+	int result = bpf_shared_attach(slice, hook[0], program.insn, program.used);
+	write_program(&program, &none, NULL, NULL);
+	add_count(&program, cage->counted_port, map);
+	add_return(&program, true);
+	for (size_t i = 1; result == 0 && i < hooks; i++)
+		result = bpf_shared_attach(slice, hook[i], program.insn, program.used);
+	const int error = result < 0 ? errno : 0;
+	close(map);
+	return error;
+}
+
+int ports_prepare_slice(const struct service_def *service, int cgroup_fd)
+{
+	if (!service->slice.name || !(service->cage.on >> CAGE_TCP_CONNECTIONS & 1))
+		return 0;
+	const int slice = openat(cgroup_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (slice < 0)
+		return errno;
+	const int error = count_in_slice(&service->cage, slice);
+	close(slice);
+	return error;
+}
+
+int ports_attach(const struct service_def *service, int cgroup_fd)
+{
+	static struct program program;
+	const struct cage *cage = &service->cage;
 	const bool deny = cage->on >> CAGE_DENY_PORTS & 1, bind = cage->on >> CAGE_TCP_BIND & 1,
 		   connect = cage->on >> CAGE_TCP_CONNECT & 1,
-		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1,
+		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1 && !service->slice.name,
 		   redirects = cage->on >> CAGE_TCP_REDIRECT & 1;
 	const struct words *denied = deny ? &cage->denied_ports : &none;
 	const struct {

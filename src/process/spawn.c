@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "src/process/child.h"
+#include "src/process/ports.h"
 
 /* This kernel, or the filter of the container that we run in, will never let us call clone3. */
 static bool clone3_missing;
@@ -71,6 +72,7 @@ int spawn(const struct service_def *service, const struct command *command,
 		.context = context,
 		.plan = &plan,
 		.error_fd = pipe_fd[1],
+		.slice_error = ports_prepare_slice(service, context->cgroup_fd),
 	};
 
 	pid_t pid = -1;

@@ -4,6 +4,7 @@ import gzip
 import json
 import subprocess
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -23,6 +24,12 @@ try {
     foreach (explode(';', $sql) as $one) $rows = $db->query(str_replace('LONG()', "'" . str_repeat('x', $long) . "'", $one));
     echo $rows === true ? 'done' : implode(' ', array_map('current', iterator_to_array($rows)));
 } catch (Exception $error) { echo 'error ', $error->getCode(); error_log($error->getMessage()); }"""
+FLOOD = """<?php foreach ($_GET['to'] as $host) {
+    for ($n = 0; $n < 50 && ($open[] = @fsockopen($host ?: getenv('DB_HOST'), 3306)) && str_contains(fread(end($open), 999), 'MariaDB');) $n++;
+    echo "$n ";
+}"""
+HOLD = """for ($open = []; count(array_filter($open)) < 4; usleep(9999)) $open[] = @fsockopen(getenv('DB_HOST'), 3306);
+for (touch('held'); !file_exists('enough');) usleep(99999);"""
 WAYS = ("plain", "pdo", "select", "change", "zip")
 NO_LOGIN, NO_DATABASE, NO_PRIVILEGE, NO_SERVER = (f"error {number}" for number in (1045, 1044, 1142, 2002))
 
@@ -32,6 +39,9 @@ SITES = (f"[site {A}]\naddress = nfs\nuser = 1001\ndatabases = shop_wp, Shop-for
 
 
 class Databases(Hosting):
+    def services(self, node):
+        return super().services(node) | ({"operated": "kind = group\nwants = command@%{shares}\n"} if node.role == "php" else {})
+
     def query(self, sql="SELECT * FROM t", site=A, **how):
         fields = {"host": "localhost", "user": "ann", "password": "old", "name": "shop_wp", "way": "plain", "long": 0, "sql": sql}
         return self.get(site, "/sql.php?" + urllib.parse.urlencode(fields | how))[1]
@@ -98,6 +108,28 @@ def test_all_databases_and_users_share_the_sites_limits(h):
     assert h.query("SELECT @@max_user_connections") == "10"
     h.query(";".join(f"CREATE EVENT e{n} ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1" for n in range(12)))
     h.becomes("10", "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'")
+
+
+def test_pages_commands_and_the_relay_share_one_count_of_sockets(h):
+    """Each had its own, so a site could take all connections of the server without a login."""
+    def flood(*hosts):
+        return h.get(A, "/flood.php?" + urllib.parse.urlencode([("to[]", host) for host in hosts]))[1]
+
+    h.put(A, {"flood.php": FLOOD})
+    wait_for("direct ones use up the relay's", lambda: flood("", "127.0.0.1") == "11 0 ")
+    wait_for("a relayed one counts once", lambda: flood("127.0.0.1", "") == "11 0 ")
+    with ThreadPoolExecutor() as pool:
+        pool.submit(h.do, "php1", "run", A, "--", "php", "-r", HOLD)
+        try:
+            wait_for("the command holds four", lambda: (h.data / A / "held").exists())
+            h.do("php1", "restart", f"php-cgi@{A}")
+            wait_for("a restart keeps the count", lambda: flood("") == "7 ")
+            assert h.query("SELECT 1", B, name="shopXwp", password="other") == "1"
+        finally:
+            (h.data / A / "enough").touch()
+    for old, new in ((10, 20), (20, 10)):
+        h.change(f"database-connections = {old}", f"database-connections = {new}")
+        wait_for("the new limit", lambda: flood("") == f"{new + 1} ")
 
 
 def test_a_load_and_its_way_back_touch_one_database(h):

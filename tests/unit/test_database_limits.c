@@ -32,6 +32,13 @@ static void a_site_without_keys_has_limits(void **state)
 	/* Each of its workers can connect, as before there was a limit. */
 	php_site(&share)->workers = 64;
 	assert_int_equal(limits_of(&cluster, &share, GIB, GIB).connections, 138);
+	/* More php nodes give it no more of the server. */
+	static struct cluster large;
+	while (large.node_count < 8)
+		large.node[large.node_count++] = cluster.node[0];
+	php_site(&share)->workers = 8;
+	assert_int_equal(limits_sockets(&cluster, &share), 101);
+	assert_int_equal(limits_sockets(&large, &share), 31);
 }
 
 static struct watched_site *site_of(struct cluster_share *share)

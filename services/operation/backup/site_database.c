@@ -85,8 +85,11 @@ bool site_database_save(const char *site, const char *path)
 
 	task_remove(folder);
 	for (size_t i = 0; good && i < list.count; i++) {
-		if (!list.all[i].exists)
+		if (!list.all[i].exists) {
+			log_warnx("%s has dropped its database %s: it is not saved", site,
+				  list.all[i].name);
 			continue;
+		}
 		task_make(folder, 0700, 0);
 		good = save(with_name(own, list.all[i].in_server),
 			    extra_path(path, list.all[i].name));

@@ -133,7 +133,7 @@ static bool read_sites(struct expansion *e)
 /* One more than the server allows the site, so that a page gets the server's own error. */
 static bool read_sockets(struct expansion *e)
 {
-	return variable_add_number(e, limits_of(e->cluster, e->site, 0, 0).connections + 1);
+	return variable_add_number(e, limits_sockets(e->cluster, e->site));
 }
 
 static bool read_environment(struct expansion *e)

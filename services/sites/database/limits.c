@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "services/sites/database/feature.h"
+#include "services/sites/database/sizes.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/storage/quota/feature.h"
 
@@ -21,17 +22,24 @@
 #define LOGINS_MOST	    100	 /* at once; each holds one of the server's connections */
 #define NICE_MOST	    19
 
+static uint32_t php_nodes(const struct cluster *cluster)
+{
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < cluster->node_count; i++)
+		count += strcmp(cluster->node[i].role, "php") == 0;
+	return count;
+}
+
 struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
 				 uint64_t disk_bytes, uint64_t memory_bytes)
 {
 	struct database_limits limits = database_site(share)->limits;
 	const uint64_t size = quota_site(share)->bytes ? quota_site(share)->bytes
 						       : MIN(SIZE_DEFAULT, disk_bytes / 8);
-	uint32_t connections = CONNECTIONS_SPARE;
+	const uint32_t connections =
+		CONNECTIONS_SPARE + php_nodes(cluster) * php_site(share)->workers;
 
-	for (size_t i = 0; i < cluster->node_count; i++)
-		if (strcmp(cluster->node[i].role, "php") == 0)
-			connections += php_site(share)->workers;
 	if (!limits.size_bytes)
 		limits.size_bytes = MAX(size, SIZE_LEAST);
 	if (!limits.memory_bytes)
@@ -43,6 +51,17 @@ struct database_limits limits_of(const struct cluster *cluster, const struct clu
 	if (!limits.time_ms)
 		limits.time_ms = TIME_DEFAULT_MS;
 	return limits;
+}
+
+uint32_t limits_sockets(const struct cluster *cluster, const struct cluster_share *share)
+{
+	/* The one above the limit gets the server's clear error. */
+	const uint32_t wanted = limits_of(cluster, share, 0, 0).connections + 1;
+	const uint32_t part = SIZES_CONNECTIONS_LEAST / 2 / MAX(php_nodes(cluster), 1);
+
+	if (database_site(share)->limits.connections)
+		return wanted;
+	return MIN(wanted, MAX(part, php_site(share)->workers + CONNECTIONS_SPARE));
 }
 
 const char *limits_site_name(const struct watched_site *site)

@@ -121,6 +121,8 @@ struct server_view {
 /* The site's keys, with defaults for a data node of these sizes. */
 struct database_limits limits_of(const struct cluster *cluster, const struct cluster_share *share,
 				 uint64_t disk_bytes, uint64_t memory_bytes);
+/* How many connections a site may open from one php node, with or without a login. */
+uint32_t limits_sockets(const struct cluster *cluster, const struct cluster_share *share);
 
 /* The name of the site, or else of the account. */
 const char *limits_site_name(const struct watched_site *site);

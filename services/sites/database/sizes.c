@@ -15,7 +15,7 @@ struct server_sizes sizes_of_server(struct capacity machine)
 		/* The rest of the memory caches the sites' files. */
 		.pool_mib = capacity_clamp((mib - MIN(mib, OTHERS_MIB)) / 4, 16, UINT_MAX),
 		.aria_mib = capacity_clamp(mib / 256, 8, 128),
-		.connections = capacity_clamp(mib / 16, 500, 3000),
+		.connections = capacity_clamp(mib / 16, SIZES_CONNECTIONS_LEAST, 3000),
 		.definitions = capacity_clamp(mib, 400, 65536),
 		.open_tables = capacity_clamp(mib / 2, 2000, 16384),
 		.table_files = capacity_clamp(2 * mib, 2000, 65536),

@@ -7,6 +7,8 @@
 /* The options of a temporary server, which installs or upgrades the files. */
 #define SIZES_SMALLEST "--innodb-log-file-size=32M", "--aria-pagecache-buffer-size=8M"
 
+#define SIZES_CONNECTIONS_LEAST 500
+
 struct server_sizes {
 	unsigned pool_mib, aria_mib, connections;
 	unsigned definitions, open_tables, table_files, descriptors;
