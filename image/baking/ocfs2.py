@@ -20,7 +20,7 @@ from .command import run
 from .kmod import modinfo
 
 KERNEL_PACKAGE = re.compile(r"linux-image-\d+\.\d+\.\d+\+deb[\d.]+-amd64")
-FOLDERS = {"ocfs2": "fs/ocfs2", "nfsd": "fs/nfsd", "dlm": "fs/dlm", "drbd": "drivers/block/drbd"}  # in the kernel's source
+FOLDERS = {"ocfs2": "fs/ocfs2", "jbd2": "fs/jbd2", "nfsd": "fs/nfsd", "dlm": "fs/dlm", "drbd": "drivers/block/drbd"}  # in the kernel's source
 PATCHES = {module: sorted(glob.glob(f"{glob.escape(str(IMAGE))}/kernel/{module}/*.patch")) for module in FOLDERS}
 
 

@@ -25,7 +25,6 @@
 #include <fcntl.h>
 #include <linux/fiemap.h>
 #include <linux/fs.h>
-#include <linux/if.h>
 #include <linux/perf_event.h>
 #include <poll.h>
 #include <pthread.h>
@@ -39,7 +38,6 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/quota.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -65,15 +63,6 @@
 #define USER	       1001
 #define KERNEL_PIDS    300  /* the kernel's own threads have lower numbers */
 #define INDEXED_NAMES  2000 /* their index does not fit into its root block, nor into one cluster */
-
-static void loopback_up(void)
-{
-	struct ifreq request = {.ifr_name = "lo", .ifr_flags = IFF_UP};
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	need(fd >= 0 && ioctl(fd, SIOCSIFFLAGS, &request) == 0, "loopback");
-	close(fd);
-}
 
 static void serve(void)
 {

@@ -4,10 +4,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/if.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -54,11 +57,20 @@ static void load_modules(void)
 }
 
 /* 4: without a line in the kernel's log each time. */
-static void drop_caches(void)
+static inline void drop_caches(void)
 {
 	sync();
 	put("/proc/sys/vm/drop_caches", "4\n");
 	put("/proc/sys/vm/drop_caches", "3\n");
+}
+
+static inline void loopback_up(void)
+{
+	struct ifreq request = {.ifr_name = "lo", .ifr_flags = IFF_UP};
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	need(fd >= 0 && ioctl(fd, SIOCSIFFLAGS, &request) == 0, "loopback");
+	close(fd);
 }
 
 static void start_machine(void)

@@ -60,14 +60,16 @@ def parts(tmp_path_factory):
     return make_parts(tmp_path_factory.mktemp("durability"), "durability.c")
 
 
-def initrd(parts, path, stock):
+def initrd(parts, path, stock, more_modules=(), more_files=None):
     where, _, program = parts
     choose = bake.kernel if stock else bake.kernel_with_ocfs2
     modules = choose(CACHE, debs.package_list(TOP / "image/packages"), bake.parse_arguments(["--profile=data", "--out", str(where)]))[2]
     tree = cpio.Tree()
     tree.file("/init", program.read_bytes(), 0o755)
     tree.character("/dev/console", 0o600, 5, 1)
-    order = modules.closure(MODULES)
+    for name, content in (more_files or {}).items():
+        tree.file(name, content, 0o755)
+    order = modules.closure([*MODULES, *more_modules])
     for name in order:
         tree.file(f"/{name}.ko", modules.stripped(name))
     tree.file("/modules", "".join(f"/{name}.ko\n" for name in order).encode())
