@@ -23,6 +23,7 @@
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
 #   sites   10, 100 and 1,000 sites; then pages, the page cache and small files beside nginx with php-fpm on
 #           one machine (half an hour; only when asked for)
+#   files   flushes, bytes and packets for each small file (5 minutes; only when asked for)
 #   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
 #           300,000 files (hours; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
@@ -105,6 +106,11 @@ bench_sites() {
 	/usr/bin/python3 -B "$TOP/bench/sites.py" "${options[@]}"
 }
 
+bench_files() {
+	need_packages build bake demo switch
+	/usr/bin/python3 -B "$TOP/bench/files.py" "${options[@]}"
+}
+
 bench_full() {
 	FULL_SIZES='empty tenth full' "$TOP/build.sh" test full -- -k 'loses_power or is_saved'
 }
@@ -122,21 +128,21 @@ main() {
 		shift
 	done
 	options=("$@")
-	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites)$ ]]; then
+	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites|files)$ ]]; then
 		names=(help)
 		options=()
 	fi
 	[ ${#names[@]} -gt 0 ] || names=(all)
-	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites)$ ]] || die "only failover, beside, sandbox, site and sites have options, found: $*"
+	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites|files)$ ]] || die "only failover, beside, sandbox, site, sites and files have options, found: $*"
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites | full) "bench_$name" ;;
+		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites | files | full) "bench_$name" ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, full, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, files, full, all" ;;
 		esac
 	done
 }
