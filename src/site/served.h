@@ -9,13 +9,14 @@
 #include <stddef.h>
 
 #define SERVED_BY ".served-by"
+#define LOGS	  ".logs"
 #define SESSIONS  ".sessions"
 
 /* What is so at one moment: in a backup it is of no use, and brought back it does harm. */
 #define SHARE_PRESENT(EACH) \
 	EACH(SESSIONS) EACH(".partial") EACH(".mail") EACH(".cron") EACH(SERVED_BY)
 /* What was. */
-#define SHARE_PAST(EACH) EACH(".logs") EACH(".database")
+#define SHARE_PAST(EACH) EACH(LOGS) EACH(".database")
 
 /* Whether it is one of both. */
 bool served_is_kept(const char *name);

@@ -2,7 +2,8 @@
  * lighttpd writes a site's log in memory: a web node has no disk, mounts the sites read-only, and
  * must not wait for a file server with each line. This shows the lines in our own log, and passes
  * them on to a PHP worker of the site, which adds them to the site's own log
- * (image/root/php/usr/share/supervisor/access-log.php).
+ * (image/root/php/usr/share/supervisor/access-log.php). For a site that can rest, a data node does
+ * that (access-log-store.h).
  *
  * What was passed on is taken out of the file as a hole, so that lighttpd can go on writing behind
  * it, and a successor of this process finds where to go on.
@@ -17,6 +18,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/php/php-cgi/access-log-store.h"
 #include "services/php/php-cgi/full.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/log.h"
@@ -24,7 +26,7 @@
 #include "src/base/socket.h"
 
 #define PATIENCE_S    10
-#define AT_ONCE	      (256 * 1024)
+#define AT_ONCE	      STORE_BYTES_MAX
 #define BACKLOG_MAX   (4 * 1024 * 1024) /* while nobody takes it */
 #define BACKLOG_MIN   (64L * 1024)	/* while the file system, which is memory, is nearly full */
 #define CUT_BYTES     4096		/* what is kept of a line that is longer than a portion */
@@ -114,8 +116,7 @@ struct portion access_log_look(struct access_log *log)
 	}
 }
 
-/* False: nobody has taken them. */
-static bool pass_on(const struct access_log *log, const struct portion *portion)
+static bool pass_to_php(const struct access_log *log, const struct portion *portion)
 {
 	const struct fastcgi_call call = {.script = log->script,
 					  .query = "",
@@ -131,13 +132,26 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 		const int status =
 			fastcgi_ask(fd, &call) ? fastcgi_answer(fd, log->root, NULL, NULL) : 0;
 		close(fd);
-		if (status == 200)
-			forget(log, portion->end);
-		else if (status != 0)
+		if (status != 200 && status != 0)
 			log_warnx("the site's log takes no lines: status %d", status);
 		return status == 200;
 	}
 	return false;
+}
+
+/* False: nobody has taken them. */
+static bool pass_on(const struct access_log *log, const struct portion *portion)
+{
+	const enum store_result result =
+		log->cluster
+			? access_log_store(log->cluster, log->site, portion->lines, portion->bytes)
+			: STORE_ABSENT;
+	const bool taken =
+		result == STORE_ABSENT ? pass_to_php(log, portion) : result == STORE_DONE;
+
+	if (taken)
+		forget(log, portion->end);
+	return taken;
 }
 
 const char *access_log_alarm(const struct access_log *log)
@@ -154,7 +168,7 @@ const char *access_log_alarm(const struct access_log *log)
 	}
 	if (!alarm && log->lost_ms && loop_now_ms() < log->lost_ms + LOST_ALARM_MS) {
 		snprintf(lost, sizeof(lost),
-			 "access-log: lines of %s were lost, because its PHP did not store them in "
+			 "access-log: lines of %s were lost, because they were not stored in "
 			 "time; check its quota and its load",
 			 log->site);
 		alarm = lost;

@@ -6,11 +6,13 @@
 #include <sys/types.h>
 
 #include "services/php/php-cgi/traffic.h"
+#include "src/site/site.h"
 
 #define ADDRESSES_MAX 128
 
 struct access_log {
 	const char *path, *site, *root, *script;
+	const struct cluster *cluster; /* NULL: the site never rests */
 	int fd;
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];
@@ -33,7 +35,7 @@ struct portion {
 bool access_log_open(struct access_log *log, const char *path, const char *root);
 /* Shows what is new in our own log, and returns the oldest lines that are still to be passed on. */
 struct portion access_log_look(struct access_log *log);
-/* Until PHP takes no more. */
+/* Until no more are taken. */
 void access_log_pass_on_shown(const struct access_log *log);
 /* Valid until the next call; NULL: all is well. */
 const char *access_log_alarm(const struct access_log *log);

@@ -7,9 +7,8 @@
  * The first follows one log for ever. The second follows the log of each site that can rest, from
  * its first line until it was quiet for half an hour.
  *
- * However few lines are passed on, that keeps a PHP worker, asks the file server eight times and has
- * both disks flushed several times. So it is done every half minute, and sooner only with a full
- * portion.
+ * However few lines are passed on, both disks are flushed. So it is done every half minute, and
+ * sooner only with a full portion.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -89,7 +88,6 @@ static bool follow_file(struct logs *all, char *path, char *root, uint32_t delay
 	return true;
 }
 
-/* Its first lines wait too, because they wake the site. */
 static void follow(struct logs *all, const char *name)
 {
 	const struct cluster_share *site = cluster_find_share(all->context.cluster, name);
@@ -158,7 +156,8 @@ static bool update_port(const struct logs *all, struct access_log *log)
 	if (!site || !site_can_rest(site))
 		return false;
 	log->port = site->port;
-	log->first = site->port; /* as for its pages (services/web/nginx/variables.c) */
+	log->first = site->port;
+	log->cluster = all->context.cluster;
 	return true;
 }
 

@@ -21,6 +21,7 @@ static const struct verb verbs[] = {
 
 static const struct worker workers[] = {
 	{"access-log", access_log_worker},
+	{"access-log-store", access_log_store_worker},
 	{"access-logs", access_logs_worker},
 	{"warm-up", warm_up_worker},
 	{"cron", cron_worker},

@@ -54,6 +54,7 @@ void php_warn(const struct cluster *cluster, struct config_report *warnings);
 
 int access_log_worker(int argc, char **argv);
 int access_logs_worker(int argc, char **argv);
+int access_log_store_worker(int argc, char **argv);
 int warm_up_worker(int argc, char **argv);
 int cron_worker(int argc, char **argv);
 int command_worker(int argc, char **argv);

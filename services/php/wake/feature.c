@@ -11,6 +11,7 @@ static bool read_service(struct expansion *e)
 static const struct variable variables[] = {
 	{"wake", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"access-logs", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"access-log-store", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"share-owners", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{0},
 };
