@@ -91,6 +91,7 @@ static const struct verb verbs[] = {
 
 static const struct worker workers[] = {
 	{"page-cache", page_cache_worker},
+	{"page-warm", page_warm_worker},
 	{0},
 };
 

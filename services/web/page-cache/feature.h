@@ -24,6 +24,7 @@ bool cache_is_on(const struct cluster_share *site);
 uint64_t cache_bytes(const struct cluster *cluster, const struct cluster_share *site);
 
 int page_cache_worker(int argc, char **argv);
+int page_warm_worker(int argc, char **argv);
 int cmd_cache(int argc, char **argv);
 
 #endif
