@@ -23,13 +23,12 @@ def ask_node(transport: Transport, node: Node) -> Row:
             raise ClientError(f"{node.name}: this client does not understand its response to `{command}`")
         responses[command] = response
 
-    for command in ("status", "version", "members", "lease"):
-        ask(command)
-    if node.role == "data":
-        ask("fence")
-        if responses["fence"]["may_write"] or not responses["fence"]["peer"]:  # otherwise the filesystem blocks
-            with contextlib.suppress(ClientError):
-                ask("site list")
+    transport.connect(node)
+    for future in for_each(["status", "version", "members", "lease", *["fence"] * (node.role == "data")], ask):
+        future.result()
+    if node.role == "data" and (responses["fence"]["may_write"] or not responses["fence"]["peer"]):  # otherwise the filesystem blocks
+        with contextlib.suppress(ClientError):
+            ask("site list")
     return responses
 
 

@@ -36,6 +36,7 @@ ServerAliveInterval 5
 ServerAliveCountMax 4
 """
 
+Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
@@ -83,16 +84,16 @@ def connection_error(node: Node, messages: str) -> Unreachable:
     return Unreachable(f"{node.name}: {'; '.join(messages.strip().splitlines()[-3:]) or 'ssh has failed'}")
 
 
-def for_each(nodes: Sequence[Node], function: Callable[[Node], Result]) -> dict["concurrent.futures.Future[Result]", Node]:
-    """Starts a thread for each node. Closing the transport ends those that nobody has waited for."""
-    pool = concurrent.futures.ThreadPoolExecutor(max(len(nodes), 1))
-    futures = {pool.submit(function, node): node for node in nodes}
+def for_each(items: Sequence[Item], function: Callable[[Item], Result]) -> dict["concurrent.futures.Future[Result]", Item]:
+    """Starts a thread for each. Closing the transport ends those that nobody has waited for."""
+    pool = concurrent.futures.ThreadPoolExecutor(max(len(items), 1))
+    futures = {pool.submit(function, item): item for item in items}
     pool.shutdown(wait=False)
     return futures
 
 
 class Transport:
-    """Threads may use it at the same time, each for another node."""
+    """Threads may use it at the same time."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
