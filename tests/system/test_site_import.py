@@ -8,7 +8,7 @@ import tarfile
 import pytest
 
 from process_cluster import pytestmark  # noqa: F401
-from supervised import wait_for
+from supervised import BINARY, TOP, wait_for
 from test_tutorial import Installed
 
 import cpanel
@@ -137,6 +137,16 @@ def test_hostile_archives_are_refused_and_stop_no_other(h):
         assert report["state"] == "refused" and message in report["error"], report
     assert h.state() == before
     assert [report["state"] for report in h.imports("0.tgz", h.pack(account("good")), "cut.tgz", code=1)] == ["refused", "imported", "refused"]
+
+
+def test_a_dump_that_never_ends_is_given_up_and_can_be_purged(h):
+    """It held up all later archives."""
+    client = f"PYTHONPATH={TOP}/client SUPERVISOR={BINARY} python3 -Bc 'import import_move, main; import_move.LOAD_S = 5; exit(main.main())'"
+    before, archive = h.state(), h.pack(account("slow", {"mysql/slow_db.sql": DUMP % "DO SLEEP(99999);"}))
+    [report] = json.loads(h.type(f"{client} -H hosting site import {archive} workers=2 quota= --yes --json", code=1))
+    assert report["state"] == "unfinished" and "no response" in report["error"] and h.get("slow.example")[0] == 403
+    h.type("for verb in remove purge; do supervisor -H hosting site $verb slow.example --yes; done")
+    assert h.state() == before
 
 
 @pytest.mark.parametrize("dump, message",
