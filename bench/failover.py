@@ -444,7 +444,7 @@ class Bench:
                      lambda: self.cluster.do(node, "lease", "move", "web", self.other(node)), detect=False)
 
     def case_php_killed(self, case):
-        node = nodes.of_role("php")[self.results.count(case) % 2]
+        node = self.cluster.page()["php"]  # a quiet site runs on no other
         self.disturb(case, {"php power cut": self.page()}, node, None, self.kill(node))
         self.start_again(node)
 

@@ -71,6 +71,15 @@ static uint32_t run(const struct bpf_insn *insn, size_t count, uint32_t uid, uin
 		case BPF_ST | BPF_MEM | BPF_W: /* the stack, for setsockopt */
 		case BPF_ALU64 | BPF_ADD | BPF_K:
 			break;
+		case BPF_ALU | BPF_END | BPF_TO_BE:
+			r[i->dst_reg] = htons((uint16_t)r[i->dst_reg]);
+			break;
+		case BPF_ALU | BPF_ADD | BPF_X:
+			r[i->dst_reg] += r[i->src_reg];
+			break;
+		case BPF_ALU | BPF_MOD | BPF_K:
+			r[i->dst_reg] %= (uint32_t)i->imm;
+			break;
 		case BPF_JMP | BPF_JA:
 			jump = true;
 			break;
@@ -125,10 +134,11 @@ static void the_program_leads_to_an_open_one_in_turn(void **unused)
 		for (size_t i = 0; i < BACKENDS_MAX; i++) {
 			uint32_t address = backend[i].address.s_addr;
 			size_t to = ntohl(run(insn, count, 33, address, 9000)) - 0x0a4d0000u - 100;
-			assert_int_equal(run(insn, count, 33, address, 20555),
-					 backend[to].address.s_addr);
-			assert_int_equal(run(insn, count, 33, address, 9001),
-					 backend[to].address.s_addr);
+			assert_int_equal(run(insn, count, 33, address, 20555) != address,
+					 backend[i].shut);
+			assert_int_equal(run(insn, count, 33, address, 9001) !=
+						 backend[to].address.s_addr,
+					 backend[i].shut);
 			assert_in_range(to, 0, BACKENDS_MAX - 1);
 			assert_false(backend[to].shut);
 			assert_true(backend[i].shut || to == i);

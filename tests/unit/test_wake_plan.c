@@ -47,6 +47,7 @@ static void the_last_room_goes_to_the_client_that_came_first(void **state)
 
 	(void)state;
 	assert_string_equal(verdicts(500, site), "WWW");
+	assert_string_equal(verdicts(250, site), "-WW");
 	assert_string_equal(verdicts(150, site), "--W");
 }
 

@@ -6,6 +6,8 @@
 
 #define RESERVE_MIN_BYTES  (UINT64_C(48) << 20) /* "available" includes PHP's own code */
 #define RESERVE_DIVISOR	   8
+#define APPLICATION_BYTES  (UINT64_C(64) << 20) /* WordPress, after its first page */
+#define STARTING_MIN	   2
 #define STARTING_MAX	   16
 #define STARTING_FOR_TASKS 8 /* many sites have theirs in the same minute */
 
@@ -63,6 +65,9 @@ void plan_decide(struct room *room, struct sleeper *site, size_t count)
 		is_short = awake >= AWAKE_MAX ||
 			   room->available_bytes < reserve + (starting + 1) * PLAN_SITE_BYTES;
 		if (is_short && awake > 0)
+			break;
+		if (starting >= STARTING_MIN &&
+		    room->available_bytes < reserve + (starting + 1) * APPLICATION_BYTES)
 			break;
 		next->verdict = VERDICT_WAKE;
 	}

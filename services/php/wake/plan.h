@@ -4,7 +4,8 @@
  * 1. A site that is wanted wakes if there is room. The one that has waited longest is first, and a
  *    client comes before a scheduled task.
  * 2. There is room while the node keeps its reserve of memory, with something set aside for each site
- *    that is just starting.
+ *    that is just starting. More than two start together only if each could be a real application:
+ *    all sites of a dead node come at once.
  * 3. A site rests when its time is over and it is not busy.
  * 4. Without room, the site that was unused for longest rests early. One in each round: the memory
  *    takes a moment to become free.

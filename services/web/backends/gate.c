@@ -45,16 +45,7 @@ size_t backends_choose(struct backend *backend, size_t count)
 	return open;
 }
 
-/* The next open one behind `from`; there is one. */
-static size_t next_open(const struct backend *backend, size_t count, size_t from)
-{
-	do
-		from = (from + 1) % count;
-	while (backend[from].shut);
-	return from;
-}
-
-enum { CONTEXT = BPF_REG_8, ADDRESS = BPF_REG_6, PORT = BPF_REG_7, TARGET = BPF_REG_2 };
+enum { CONTEXT = BPF_REG_8, ADDRESS = BPF_REG_6, PORT = BPF_REG_7, TURN = BPF_REG_2 };
 
 /* Returns how many instructions it took. For these ports they skip the next one. */
 static size_t match_ports(const uint16_t *port, size_t ports, struct bpf_insn *insn)
@@ -76,6 +67,36 @@ static size_t match_ports(const uint16_t *port, size_t ports, struct bpf_insn *i
 	insn[2] = BPF_INSN(BPF_ALU | BPF_SUB | BPF_K, PORT, 0, 0, first);
 	insn[3] = BPF_INSN(BPF_JMP32 | BPF_JLE | BPF_K, PORT, 0, 1, last - first);
 	return 4;
+}
+
+/* The port is added to a shut node's turn, so its sites are spread over all open nodes. */
+static size_t redirect(const struct backend *backend, size_t count, size_t open,
+		       struct bpf_insn *insn)
+{
+	const uint8_t set = BPF_ALU64 | BPF_MOV | BPF_K, unless = BPF_JMP32 | BPF_JNE | BPF_K;
+	size_t used = 0;
+
+	insn[used++] = BPF_INSN(set, TURN, 0, 0, 0);
+	for (size_t i = 0, turn = 0; i < count; i++)
+		if (backend[i].shut) {
+			insn[used++] = BPF_INSN(unless, ADDRESS, 0, 1, backend[i].address.s_addr);
+			insn[used++] = BPF_INSN(set, TURN, 0, 0, ++turn);
+		}
+	insn[used++] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, TURN, 0, 4 + 3 * open, 0);
+	insn[used++] = BPF_INSN(BPF_LDX | BPF_MEM | BPF_W, PORT, CONTEXT,
+				offsetof(struct bpf_sock_addr, user_port), 0);
+	insn[used++] = BPF_INSN(BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16);
+	insn[used++] = BPF_INSN(BPF_ALU | BPF_ADD | BPF_X, TURN, PORT, 0, 0);
+	insn[used++] = BPF_INSN(BPF_ALU | BPF_MOD | BPF_K, TURN, 0, 0, open);
+	for (size_t i = 0, left = open; i < count; i++)
+		if (!backend[i].shut) {
+			insn[used++] = BPF_INSN(unless, TURN, 0, 2, --left);
+			insn[used++] = BPF_INSN(set, ADDRESS, 0, 0, backend[i].address.s_addr);
+			insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, 3 * left, 0);
+		}
+	insn[used++] = BPF_INSN(BPF_STX | BPF_MEM | BPF_W, CONTEXT, ADDRESS,
+				offsetof(struct bpf_sock_addr, user_ip4), 0);
+	return used;
 }
 
 size_t gate_program(const struct backend *backend, size_t count, const uint16_t *port, size_t ports,
@@ -106,23 +127,13 @@ size_t gate_program(const struct backend *backend, size_t count, const uint16_t 
 	insn[used++] = BPF_INSN(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_current_uid_gid);
 	/* Root, or another port: to "1, exit" behind all. */
 	const size_t matching = match_ports(port, ports, &insn[used + 1]);
-	insn[used] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, BPF_REG_0, 0,
-			      matching + limit + 3 * shut + 3, 0);
+	const size_t rest =
+		limit + redirect(backend, count, count - shut, &insn[used + matching + 2 + limit]);
+	insn[used] = BPF_INSN(BPF_JMP32 | BPF_JEQ | BPF_K, BPF_REG_0, 0, matching + 1 + rest, 0);
 	used += 1 + matching;
-	insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, limit + 3 * shut + 2, 0);
+	insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, rest, 0);
 	memcpy(&insn[used], limit_syns, sizeof(limit_syns));
-	used += limit;
-	for (size_t i = 0, to = count - 1, left = shut; i < count; i++) {
-		if (!backend[i].shut)
-			continue;
-		to = next_open(backend, count, to);
-		insn[used++] = BPF_INSN(BPF_JMP32 | BPF_JNE | BPF_K, ADDRESS, 0, 2,
-					backend[i].address.s_addr);
-		insn[used++] = BPF_INSN(move | BPF_K, TARGET, 0, 0, backend[to].address.s_addr);
-		insn[used++] = BPF_INSN(BPF_JMP | BPF_JA, 0, 0, 3 * --left + 1, 0);
-	}
-	insn[used++] = BPF_INSN(move | BPF_X, TARGET, ADDRESS, 0, 0);
-	insn[used++] = BPF_INSN(BPF_STX | BPF_MEM | BPF_W, CONTEXT, TARGET, address, 0);
+	used += rest;
 	insn[used++] = BPF_INSN(move | BPF_K, BPF_REG_0, 0, 0, 1);
 	insn[used++] = BPF_INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
 	return used;

@@ -45,7 +45,7 @@ size_t backends_choose(struct backend *backend, size_t count);
 
 /*
  * The program for those that are shut: connect(2) to one of them at one of the ports goes
- * to the same port of one that is open, each in turn, but not for root, who asks for himself.
+ * to the same port of one that is open, chosen by the port, but not for root, who asks for himself.
  * It also gives these connections GATE_SYN_RETRIES, whichever node they go to.
  * Returns its length in instructions; 0: no program is needed.
  */

@@ -14,6 +14,7 @@
 #include "services/php/php-cgi/feature.h"
 
 #define PORT_GROUPS 32 /* lighttpd tries each group, and then each port of one */
+#define PORT_BLOCK  128
 
 static bool has_front(const struct expansion *e)
 {
@@ -223,34 +224,47 @@ static bool read_threshold(struct expansion *e)
 
 static bool read_port_groups(struct expansion *e)
 {
-	bool listed[PORT_GROUPS] = {false}, good = true;
+	bool good = true;
 
-	for (size_t i = 0; good && i < sites_behind(e); i++) {
-		const unsigned group = e->cluster->share[i].port % PORT_GROUPS;
-		good = listed[group] || variable_add_number(e, group);
-		listed[group] = true;
-	}
+	for (unsigned group = 0; good && sites_behind(e) > 0 && group < PORT_GROUPS; group++)
+		good = variable_add_number(e, group);
 	return good;
 }
 
 /*
+ * Marks the ports of the sites, and enough behind the highest to fill its block. lighttpd restarts
+ * when this list changes, so it does that for only one of PORT_BLOCK new sites.
+ */
+static void list_ports(const struct expansion *e, bool listed[UINT16_MAX + 1])
+{
+	unsigned highest = 0;
+
+	for (size_t i = 0; i < sites_behind(e); i++) {
+		listed[e->cluster->share[i].port] = true;
+		highest = MAX(highest, e->cluster->share[i].port);
+	}
+	for (unsigned i = 0; i < PORT_BLOCK; i++)
+		listed[highest / PORT_BLOCK * PORT_BLOCK + i] = true;
+}
+
+/*
  * The entries of fastcgi.server for the group %i. lighttpd.conf.in has `php`.
- * A quiet site only wakes on the first node of its list, so the lists begin with different nodes.
+ * Of equally busy nodes lighttpd takes the first, so the lists begin with different nodes.
  */
 static bool read_backends(struct expansion *e)
 {
 	const long group = e->instance ? strtol(e->instance, NULL, 10) : -1;
 	struct in_addr php[CLUSTER_NODES_MAX];
 	size_t count = 0;
-	bool good = true;
+	bool listed[UINT16_MAX + 1] = {false}, good = true;
 
 	for (size_t i = 0; i < e->cluster->node_count; i++)
 		if (strcmp(e->cluster->node[i].role, "php") == 0)
 			php[count++] = e->cluster->node[i].address.address;
-	for (size_t i = 0; good && i < sites_behind(e); i++) {
-		const unsigned port = e->cluster->share[i].port;
+	list_ports(e, listed);
+	for (unsigned port = (unsigned)group; good && port <= UINT16_MAX; port += PORT_GROUPS) {
 		const char *list = "";
-		if (port % PORT_GROUPS != group)
+		if (!listed[port])
 			continue;
 		for (size_t k = 0; list && k < count; k++)
 			list = arena_printf(e->arena,
