@@ -1,5 +1,6 @@
 """The shipped services of the databases, each in its sandbox, with the real server and real PHP workers."""
 
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -94,3 +95,28 @@ def test_many_sites_get_their_databases_and_later_cost_no_query():
             assert s.ctl("restart", f"database-{name}@db").returncode == 0
         assert ask("SHOW GRANTS FOR s3200_example") == grants and ask("SHOW DATABASES LIKE 's3201%'")
         assert ask("SELECT COUNT(*) FROM mysql.general_log WHERE argument RLIKE 's329[9]'") == "1"
+
+
+@needs_web
+@pytest.mark.skipif(SANITIZED, reason="these sandboxes let only a static program run")
+def test_the_server_starts_twice_after_a_crash_just_as_aria_begins_a_log_file():
+    """The next server wrote the end of the old file into the new one. No later one could start. The accounts and time zones are Aria tables."""
+    with cluster() as s, concurrent.futures.ThreadPoolExecutor() as pool:
+        def ask(statement):
+            return s.in_network("mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-Ne", statement, "mysql").stdout.strip()
+
+        def crash():
+            assert s.ctl("kill", "mariadb@db", "KILL").returncode == 0
+
+        assert s.ctl("start", "database-tend@db").returncode == 0
+        ask("SET enforce_storage_engine = NULL; CREATE TABLE t (b BLOB) ENGINE = Aria; INSERT INTO t VALUES ('kept')")
+        files = pathlib.Path(f"/proc/{s.main_pid()}/root{PLACE}/files")
+        last = max(files.glob("aria_log.*"))
+        rows = ((8 << 20) - last.stat().st_size) // 8000 + 50
+        pool.submit(ask, f"INSERT INTO t SELECT IF(seq < {rows}, REPEAT('x', 8000), SLEEP(50)) FROM seq_1_to_{rows}")
+        wait_for("the next file", lambda: ask("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"))
+        assert max(files.glob("aria_log.*")) != last
+        for count in "123":
+            crash()
+            wait_for("the next server", lambda: ask("SELECT COUNT(*) FROM t") == count)
+            ask("INSERT INTO t VALUES (REPEAT('y', 30000))")

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "services/operation/agent/agent.h"
+#include "src/base/crc32.h"
 
 enum { CHECK = AGENT_HEADER - 4 };
 
@@ -12,23 +13,6 @@ static uint32_t number(const uint8_t *bytes)
 {
 	return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 |
 	       bytes[3];
-}
-
-/* CRC-32 of IEEE 802.3, reflected, half a byte at a time. */
-static uint32_t crc32(uint32_t crc, const uint8_t *bytes, size_t count)
-{
-	static const uint32_t of[16] = {0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac,
-					0x76dc4190, 0x6b6b51f4, 0x4db26158, 0x5005713c,
-					0xedb88320, 0xf00f9344, 0xd6d6a3e8, 0xcb61b38c,
-					0x9b64c2b0, 0x86d3d2d4, 0xa00ae278, 0xbdbdf21c};
-
-	crc = ~crc;
-	for (size_t i = 0; i < count; i++) {
-		crc ^= bytes[i];
-		crc = crc >> 4 ^ of[crc & 15];
-		crc = crc >> 4 ^ of[crc & 15];
-	}
-	return ~crc;
 }
 
 /* Whether a request may begin here, as far as the bytes tell. */

@@ -30,6 +30,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/sites/database/aria_log.h"
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/lock.h"
@@ -152,6 +153,9 @@ static int prepare(const char *directory, const char *settings, char *const argu
 		log_warn("make %s", path);
 		return -1;
 	}
+	snprintf(path, sizeof(path), "%s/files", directory);
+	if (aria_log_forget_empty(path) < 0)
+		return -1;
 	return upgrade_prepare(argument[0], directory, settings, argument + 1);
 }
 
