@@ -64,6 +64,11 @@ def serves(many, number):
     return status == 200 and body.startswith(f"s{number}.example on php")
 
 
+def home_of(number):
+    """As placement.lua."""
+    return of_role("php")[(recipe.PORT + number) * 0x9e3779b9 >> 31 & 1]
+
+
 def has_traces(many, node, site):
     return any(service["name"].endswith(f"@{site}") for service in many.status(node)["services"]) or f"/{site} " in many.read(node, "/proc/mounts")
 
@@ -87,7 +92,15 @@ def test_a_site_wakes_for_a_request_and_rests_again(many, ssh):
     assert serves(many, 4)
     assert any(has_traces(many, node, "s4.example") for node in of_role("php"))
     wait_for("it rests", lambda: not any(has_traces(many, node, "s4.example") for node in of_role("php")))
-    assert [many.get("/", f"s{number}.example")[1].split()[-1] for number in (4, SITES - 1)] == ["php2", "php1"]
+    assert [many.get("/", f"s{number}.example")[1].split()[-1] for number in range(7, 11)] == list(map(home_of, range(7, 11)))
+
+
+def test_a_static_file_is_logged_and_wakes_nothing(many):
+    many.send("data2", "s11.example", {"note.txt": b"static"})
+    assert many.get("/note.txt", "s11.example") == (200, "static")
+    log = "/data/s11.example/.logs/access-%F.log"
+    wait_for("its line", lambda: time.sleep(2) or "/note.txt" in many.read("data2", time.strftime(log, time.gmtime())))
+    assert not any(has_traces(many, node, "s11.example") for node in of_role("php"))
 
 
 def test_a_woken_site_has_its_quota_and_reaches_no_neighbour(many, ssh):
@@ -163,7 +176,7 @@ def test_a_protected_post_and_a_commenter_stay_private(author):
 
 def test_a_node_that_is_short_of_memory_keeps_serving(many, measured):
     """These sites all wake on php1, and their pages need more memory than it has."""
-    greedy = range(101, 121, 2)
+    greedy = [number for number in range(101, 199, 2) if home_of(number) == "php1"][:10]
     for number in greedy:
         many.send("data2", f"s{number}.example", {"greedy.php": b"<?php $x = str_repeat('x', 100 << 20); sleep(30);"})
     starts = [many.service(node, "gossip")["pid"] for node in of_role("php")]
@@ -177,7 +190,7 @@ def test_a_node_that_is_short_of_memory_keeps_serving(many, measured):
     assert set(statuses) == {200}
     assert [many.service(node, "gossip")["pid"] for node in of_role("php")] == starts
     assert "too little memory" in many.do("php1", "log", "wake")
-    wait_for("a further site", lambda: serves(many, greedy.stop))
+    wait_for("a further site", lambda: serves(many, next(number for number in range(100, 199, 2) if home_of(number) == "php1")))
 
 
 def has_database(many, number):
@@ -200,6 +213,8 @@ def test_three_hundred_resting_sites_get_databases(many, ssh, measured):
 def test_power_cut(many, author, node, measured):
     title, resting = uuid.uuid4().hex, 200 + 2 * list(NODES).index(node)
     cached(author, "/")
+    if node == "web1":
+        wait_for("a sample for the spare", lambda: cached(author, "/") and many.service("web2", "page-warm")["pid"])
     with Reader(stranger(author), "/", b"</html>") as reader:
         reader.reads_on()
         many.demo("kill", node)
