@@ -158,7 +158,8 @@ def read_from_server(cluster, first, end):
 
 
 def test_a_full_cache_gives_up_what_was_used_longest_ago_and_not_what_is_in_use(cluster):
-    hot, files = 4, 62  # of a megabyte each; the cache disk has 64
+    has_shell = "shell on the cache disk" in cluster.do("php1", "status", "php-versions")  # it takes nearly half
+    hot, files = 4, 30 if has_shell else 46  # of a megabyte each; the cache disk has 64
     cluster.fcgi("php2", "cached.php", do="make", **{"from": 0, "to": files})
     try:
         read_from_server(cluster, 0, hot)

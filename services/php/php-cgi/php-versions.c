@@ -52,15 +52,15 @@ static bool is_disk(dev_t device)
 	return major(device) != 0;
 }
 
-/* At least half of the disk stays for the NFS cache. */
-static bool has_room(const char *directory, off_t bytes)
+/* At least half of the disk stays for the NFS cache. Other parts have `taken` bytes of it. */
+static bool has_room(const char *directory, off_t bytes, off_t taken)
 {
 	struct statvfs disk;
 	struct stat st;
 
 	return stat(directory, &st) == 0 && is_disk(st.st_dev) && statvfs(directory, &disk) == 0 &&
 	       disk.f_bavail * disk.f_frsize > (uint64_t)bytes &&
-	       disk.f_blocks * disk.f_frsize / 2 > (uint64_t)bytes;
+	       disk.f_blocks * disk.f_frsize / 2 > (uint64_t)(taken + bytes);
 }
 
 static int change_backing_file(int loop, int file, off_t bytes)
@@ -76,7 +76,7 @@ static int change_backing_file(int loop, int file, off_t bytes)
 }
 
 /* The copies have no names: the kernel frees one when the device drops it, or after a power cut. */
-static enum location move(int loop, const char *directory, enum location wanted)
+static enum location move(int loop, const char *directory, enum location wanted, off_t taken)
 {
 	struct loop_info64 backing;
 	const off_t bytes = lseek(loop, 0, SEEK_END);
@@ -84,7 +84,7 @@ static enum location move(int loop, const char *directory, enum location wanted)
 	if (bytes < 0 || ioctl(loop, LOOP_GET_STATUS64, &backing) < 0)
 		return FAILED;
 	const enum location found = is_disk(backing.lo_device) ? ON_DISK : IN_MEMORY;
-	if (found == wanted || (wanted == ON_DISK && !has_room(directory, bytes)))
+	if (found == wanted || (wanted == ON_DISK && !has_room(directory, bytes, taken)))
 		return found;
 	const int file = open(wanted == ON_DISK ? directory : IMAGE_PART_FILES,
 			      O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -97,6 +97,7 @@ static enum location move(int loop, const char *directory, enum location wanted)
 
 struct report {
 	char status[256], alarm[160];
+	off_t disk_bytes;
 };
 
 static void place(struct report *report, const char *directory, const char *prefix,
@@ -104,11 +105,14 @@ static void place(struct report *report, const char *directory, const char *pref
 {
 	const int loop = open_loop(prefix, name);
 	const enum location found =
-		loop < 0 ? FAILED : move(loop, directory, used ? IN_MEMORY : ON_DISK);
+		loop < 0 ? FAILED
+			 : move(loop, directory, used ? IN_MEMORY : ON_DISK, report->disk_bytes);
 	const char *text = used ? "in use" : "in memory (no room on a cache disk)";
 
-	if (found == ON_DISK)
+	if (found == ON_DISK) {
 		text = "on the cache disk";
+		report->disk_bytes += lseek(loop, 0, SEEK_END);
+	}
 	if (found == FAILED) {
 		text = "failed";
 		snprintf(report->alarm, sizeof(report->alarm),
