@@ -63,7 +63,8 @@ def test_lines_wait_for_a_takeover_and_old_logs_are_deleted(node):
 
 def test_a_site_cannot_lead_its_log_elsewhere(node):
     target = node.path("a.example", "open")
-    target.chmod(0o777)
+    for folder in (target, target.parent):  # a careless neighbour
+        folder.chmod(0o777)
     (node.path("c.example") / ".logs").symlink_to("../a.example/open")
     for day in (0, 86400):
         name = time.strftime(".logs/access-%F.log", time.gmtime(time.time() + day))
