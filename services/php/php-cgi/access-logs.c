@@ -137,7 +137,7 @@ static int run_child(const void *log)
 	return 0;
 }
 
-/* Among many sites a child does it, so that a site whose PHP hangs holds up no other. */
+/* Among many sites a child does it, so that a slow write holds up no other site. */
 static void pass_on(struct logs *all, struct followed *one)
 {
 	if (all->single)
@@ -149,7 +149,7 @@ static void pass_on(struct logs *all, struct followed *one)
 }
 
 /* False: the site is gone, or has a worker of its own now. */
-static bool update_port(const struct logs *all, struct access_log *log)
+static bool update_site(const struct logs *all, struct access_log *log)
 {
 	const struct cluster_share *site = cluster_find_share(all->context.cluster, log->site);
 
@@ -171,7 +171,7 @@ static bool step(struct logs *all, struct followed *one, bool last)
 		one->child = 0;
 		all->children--;
 	}
-	if (!all->single && !update_port(all, &one->log))
+	if (!all->single && !update_site(all, &one->log))
 		return one->child > 0;
 	if (size == one->size && !one->pending)
 		return all->single || one->child > 0 || now_ms < one->changed_ms + QUIET_MS;

@@ -6,7 +6,7 @@
 
 #define RESERVE_MIN_BYTES  (UINT64_C(48) << 20) /* "available" includes PHP's own code */
 #define RESERVE_DIVISOR	   8
-#define APPLICATION_BYTES  (UINT64_C(64) << 20) /* WordPress, after its first page */
+#define APPLICATION_BYTES  (UINT64_C(64) << 20) /* an estimate for WordPress */
 #define STARTING_MIN	   2
 #define STARTING_MAX	   16
 #define STARTING_FOR_TASKS 8 /* many sites have theirs in the same minute */
