@@ -59,6 +59,18 @@ static void an_unused_site_makes_room(void **state)
 	assert_string_equal(verdicts(130, site), "-R-");
 }
 
+/* On a full node, two sites with slow first pages kept all others waiting. */
+static void an_unused_site_makes_room_for_a_third_start(void **state)
+{
+	struct sleeper site[] = {AWAKE(1, 10), WANTED(30), WANTED(31), WANTED(32)};
+	struct room room = {.now_ms = NOW_MS, .available_bytes = 200 << 20, .total_bytes = 1 << 30};
+
+	(void)state;
+	plan_decide(&room, site, 4);
+	assert_int_equal(site[3].verdict, VERDICT_NONE);
+	assert_int_equal(site[0].verdict, VERDICT_REST);
+}
+
 static void sites_in_use_stay_until_half_of_the_reserve_is_gone(void **state)
 {
 	struct sleeper site[] = {AWAKE(2, NOW_MS), AWAKE(1, NOW_MS), WANTED(30)};
@@ -74,6 +86,7 @@ int main(void)
 		cmocka_unit_test(a_site_rests_after_its_time_unless_it_is_busy),
 		cmocka_unit_test(the_last_room_goes_to_the_client_that_came_first),
 		cmocka_unit_test(an_unused_site_makes_room),
+		cmocka_unit_test(an_unused_site_makes_room_for_a_third_start),
 		cmocka_unit_test(sites_in_use_stay_until_half_of_the_reserve_is_gone),
 	};
 
