@@ -16,7 +16,7 @@ PAGE = "<?php file_put_contents('runs.txt', \"$_SERVER[REMOTE_ADDR] $_SERVER[REQ
 
 @pytest.fixture
 def node():
-    front = Front(sites(b="page-cache = 1h").replace("127.0.0.1/", "127.0.0.6/").replace("127.0.0.2/", "127.0.0.1/") + WEB2)
+    front = Front(sites(a="", b="page-cache = 1h").replace("127.0.0.1/", "127.0.0.6/").replace("127.0.0.2/", "127.0.0.1/") + WEB2)
     front.change("php-cgi/php-cgi@", "%{addresses.web}", "127.0.0.1")
     front.change("wake/wake", "%{addresses.web}", "127.0.0.1")
     with front:
@@ -42,3 +42,14 @@ def test_a_page_with_hits_on_one_node_is_cached_on_the_other(node):
     assert set(runs.read_text().splitlines()) == {"127.9.0.1 /page.php?here", "127.9.0.1 /page.php?there"}
     log = wait_for("the client's line", lambda: "there" in (text := node.supervised.ctl("log", "access-logs").stdout) and text)
     assert "page-warm" not in log
+
+
+def test_slow_sites_do_not_keep_another_one_cold(node):
+    """One after the other, they would take two minutes."""
+    node.file("a.example", "slow.php", "<?php sleep(600);")
+    with socket.socket(type=socket.SOCK_DGRAM) as peer:
+        peer.bind(("127.0.0.5", 497))
+        for site, request in [*((f"slow{n}", f"a.example /slow.php?{n}") for n in range(12)), ("b.example", "b.example /page.php")]:
+            peer.sendto(f"<190> hit: {site} 127.9.0.1 http identity, {request}".encode(), ("127.0.0.1", 497))
+    wait_for("the request", node.path("b.example", "runs.txt").exists)
+    node.supervised.ctl("kill", "php-cgi@a.example", "KILL")

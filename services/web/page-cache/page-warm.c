@@ -4,6 +4,7 @@
  * requested, the sooner they have it, and all rules of admission and purging hold there too.
  */
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,16 +18,25 @@
 
 #define SAMPLES	    3 /* the socket */
 #define TAG	    " hit: "
-#define SLOTS	    1024
+#define SLOTS	    512 /* each has one request at a time; two sites can share one */
 #define PAUSE_MS    200 /* between two samples of a site */
 #define PAUSE_TIMES 10	/* after a request, its site waits so many times as long */
-#define PATIENCE_S  10
+#define PATIENCE_MS 10000
+#define LOOK_MS	    1000
 #define PROXY	    "127.0.0.77" /* nginx believes its X-Forwarded-For */
 #define HTTP_PORT   80
 
 /* As log_format hit in nginx.conf.in. */
 struct sample {
 	char site[32], client[48], scheme[8], encoding[16], host[264], target[900];
+};
+
+struct warmer {
+	struct worker_context context;
+	struct slot {
+		uint64_t next_sample_ms, next_request_ms, begun_ms;
+	} slot[SLOTS];
+	struct pollfd wait[SLOTS + 1]; /* the last is for the samples */
 };
 
 /* nginx writes unusual bytes with a backslash. */
@@ -41,17 +51,15 @@ static bool parse(const char *text, struct sample *s)
 	       !text[end];
 }
 
-/* With the client's address: an application may show more to a local one. */
-static void request(const struct sample *s)
+/* With the client's address: an application may show more to a local one. The socket, or -1. */
+static int request(const struct sample *s)
 {
 	const struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr = {inet_addr(PROXY)}};
 	const struct sockaddr_in to = {.sin_family = AF_INET,
 				       .sin_port = htons(HTTP_PORT),
 				       .sin_addr = {htonl(INADDR_LOOPBACK)}};
-	const struct timeval patience = {.tv_sec = PATIENCE_S};
-	const uint64_t until_ms = loop_now_ms() + PATIENCE_S * UINT64_C(1000);
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	static char text[65536];
+	char text[2 * sizeof(*s)];
 	const int length = snprintf(text, sizeof(text),
 				    "GET %s HTTP/1.1\r\nHost: %s\r\nAccept: text/html\r\n"
 				    "Accept-Encoding: %s\r\nUser-Agent: supervisor page-warm\r\n"
@@ -61,15 +69,13 @@ static void request(const struct sample *s)
 
 	if (fd < 0)
 		fatal("make a socket");
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	if (bind(fd, (const struct sockaddr *)&from, sizeof(from)) < 0 ||
-	    connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0 ||
-	    !socket_send_all(fd, text, (size_t)length))
-		log_warn("send a request to nginx");
-	else
-		while (socket_receive(fd, text, sizeof(text)) > 0 && loop_now_ms() < until_ms)
-			;
+	if (bind(fd, (const struct sockaddr *)&from, sizeof(from)) == 0 &&
+	    connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
+	    socket_send_all(fd, text, (size_t)length))
+		return fd;
+	log_warn("send a request to nginx");
 	close(fd);
+	return -1;
 }
 
 static void tell_others(const struct worker_context *context, const char *text)
@@ -85,40 +91,67 @@ static void tell_others(const struct worker_context *context, const char *text)
 	}
 }
 
-/* When the site may next have a sample of that kind. Two sites can share a slot. */
-static uint64_t *turn_of(const char *site, bool is_own)
+static size_t slot_of(const char *site)
 {
-	static uint64_t turn_ms[SLOTS][2];
 	size_t slot = 0;
 
 	for (; *site; site++)
 		slot = (slot * 31 + (unsigned char)*site) % SLOTS;
-	return &turn_ms[slot][is_own];
+	return slot;
+}
+
+static void take_sample(struct warmer *w)
+{
+	char text[sizeof(struct sample) + 64] = "";
+	struct sockaddr_in from = {0};
+	struct sample sample;
+
+	if (recvfrom(SAMPLES, text, sizeof(text) - 1, 0, (struct sockaddr *)&from,
+		     &(socklen_t){sizeof(from)}) < 0)
+		fatal("receive a sample");
+	if (!parse(text, &sample))
+		return;
+	const bool is_own = from.sin_addr.s_addr == w->context.self->address.address.s_addr;
+	const uint64_t now_ms = loop_now_ms();
+	const size_t i = slot_of(sample.site);
+	if (is_own && now_ms >= w->slot[i].next_sample_ms) {
+		w->slot[i].next_sample_ms = now_ms + PAUSE_MS;
+		tell_others(&w->context, text);
+	} else if (!is_own && w->wait[i].fd < 0 && now_ms >= w->slot[i].next_request_ms) {
+		w->slot[i].begun_ms = now_ms;
+		w->wait[i].fd = request(&sample);
+	}
+}
+
+/* Drops what has come of the response. Returns whether the request is still open. */
+static bool follow_request(struct slot *slot, struct pollfd *wait)
+{
+	static char text[65536];
+	const uint64_t spent_ms = loop_now_ms() - slot->begun_ms;
+
+	if (spent_ms < PATIENCE_MS &&
+	    (!wait->revents || socket_receive(wait->fd, text, sizeof(text)) > 0))
+		return true;
+	close(wait->fd);
+	wait->fd = -1;
+	slot->next_request_ms = slot->begun_ms + spent_ms * PAUSE_TIMES;
+	return false;
 }
 
 int page_warm_worker(int argc, char **argv)
 {
-	struct worker_context context;
+	static struct warmer w;
 
 	(void)argc;
 	(void)argv;
-	worker_load_only(&context, NULL);
+	worker_load_only(&w.context, NULL);
+	for (size_t i = 0; i <= SLOTS; i++)
+		w.wait[i] = (struct pollfd){.fd = i < SLOTS ? -1 : SAMPLES, .events = POLLIN};
 	for (;;) {
-		char text[sizeof(struct sample) + 64] = "";
-		struct sockaddr_in from = {0};
-		struct sample sample;
-		if (recvfrom(SAMPLES, text, sizeof(text) - 1, 0, (struct sockaddr *)&from,
-			     &(socklen_t){sizeof(from)}) < 0)
-			fatal("receive a sample");
-		const bool is_own = from.sin_addr.s_addr == context.self->address.address.s_addr;
-		const uint64_t begun_ms = loop_now_ms();
-		if (!parse(text, &sample) || begun_ms < *turn_of(sample.site, is_own))
-			continue;
-		if (is_own)
-			tell_others(&context, text);
-		else
-			request(&sample);
-		*turn_of(sample.site, is_own) =
-			begun_ms + (is_own ? PAUSE_MS : (loop_now_ms() - begun_ms) * PAUSE_TIMES);
+		bool any_open = false;
+		for (size_t i = 0; i < SLOTS; i++)
+			any_open |= w.wait[i].fd >= 0 && follow_request(&w.slot[i], &w.wait[i]);
+		if (poll(w.wait, SLOTS + 1, any_open ? LOOK_MS : -1) > 0 && w.wait[SLOTS].revents)
+			take_sample(&w);
 	}
 }
