@@ -20,7 +20,7 @@ from front import Front, sites
 from supervised import wait_for
 
 pytestmark = test_web_server.pytestmark
-SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example", "c": "page-cache = 1s", "d": "",
+SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example *.wild.example", "c": "page-cache = 1s", "d": "",
          "e": "page-cache = 1h\nrate-limit = /large.zip 1/1h"}
 WEB2 = "[node web2]\nrole = web\naddress = 127.0.0.5/8\nkey = none\n"
 PAGE = """<?php usleep($_GET['us'] ?? 0);
@@ -326,11 +326,13 @@ def test_an_unknown_host_name_gets_nothing_of_the_first_site():
         assert b"a.example" not in certificate("nobody.example") + certificate(None)
 
 
-def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path):
-    pem = tmp_path / "b.pem"
+@pytest.mark.parametrize("turn", ["first", "renewed"])
+def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path, turn):
+    pem = tmp_path / f"{turn}.pem"
     assert os.system(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=b -addext subjectAltName=DNS:other.example "
                      f"-keyout - >{pem} 2>/dev/null") == 0
-    node.file(".certificates", "b.example.pem", pem.read_text())
+    node.file(".certificates", "next.pem", pem.read_text())
+    node.path(".certificates", "next.pem").rename(node.path(".certificates", "b.example.pem"))
     context = ssl.create_default_context(cafile=pem)
     context.set_alpn_protocols(["h2"])
 
@@ -343,6 +345,7 @@ def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path):
 
     wait_for("its certificate", lambda: protocol("Other.example") == "h2")
     assert "self-signed" in protocol("d.example")
+    assert "mismatch" in protocol("any.wild.example") and "self-signed" in protocol("too.deep.wild.example")
 
 
 def test_an_operators_copy_of_the_released_nginx_conf_works():
