@@ -38,7 +38,7 @@ static void test_a_server_that_answers_is_asked_by_the_same_child(void **state)
 	struct server_probe probe;
 	(void)state;
 
-	server_probe_start(&probe, "/");
+	server_probe_start(&probe, "/", false);
 	const pid_t child = probe.child;
 	expect_answer(&probe);
 	assert_false(server_probe_ask(&probe));
@@ -54,7 +54,7 @@ static void test_each_announcement_of_a_silent_server_is_followed(void **state)
 	struct server_probe probe;
 	(void)state;
 
-	server_probe_start(&probe, "/");
+	server_probe_start(&probe, "/", false);
 	expect_answer(&probe);
 	hang(&probe);
 	probe.heard_ms -= SERVER_PROBE_INTERVAL_MS + ANSWER_MS + 1;
@@ -76,7 +76,7 @@ static void test_only_so_many_wait(void **state)
 	struct server_probe probe;
 	(void)state;
 
-	server_probe_start(&probe, "/");
+	server_probe_start(&probe, "/", false);
 	expect_answer(&probe);
 	probe.heard_ms -= SERVER_PROBE_INTERVAL_MS + ANSWER_MS + 1;
 	for (unsigned i = 0; i < SERVER_PROBES_EARLIER; i++) {

@@ -16,7 +16,7 @@
 #define ANSWER_MS 500 /* any later one is waited for in vain, if the server moves */
 
 /* One byte for each answer. A byte in `requests` makes it ask at once. */
-static void ask_for_ever(const char *directory, int answers, int requests)
+static void ask_for_ever(const char *directory, int interval_ms, int answers, int requests)
 {
 	struct statfs status;
 
@@ -28,9 +28,11 @@ static void ask_for_ever(const char *directory, int answers, int requests)
 			_exit(0);
 		struct pollfd wait = {.fd = requests, .events = POLLIN};
 		char bytes[64];
-		if (poll(&wait, 1, SERVER_PROBE_INTERVAL_MS) > 0 &&
-		    read(requests, bytes, sizeof(bytes)) <= 0)
+		if (poll(&wait, 1, interval_ms) <= 0)
+			continue;
+		if (read(requests, bytes, sizeof(bytes)) <= 0)
 			_exit(0);
+		interval_ms = SERVER_PROBE_INTERVAL_MS;
 	}
 }
 
@@ -53,7 +55,7 @@ static void start_child(struct server_probe *probe)
 	if (probe->child == 0) {
 		close(answers[0]);
 		close(requests[1]);
-		ask_for_ever(probe->directory, answers[1], requests[0]);
+		ask_for_ever(probe->directory, probe->interval_ms, answers[1], requests[0]);
 	}
 	close(answers[1]);
 	close(requests[0]);
@@ -63,9 +65,12 @@ static void start_child(struct server_probe *probe)
 		log_warn("fork");
 }
 
-void server_probe_start(struct server_probe *probe, const char *directory)
+void server_probe_start(struct server_probe *probe, const char *directory, bool rarely)
 {
-	*probe = (struct server_probe){.directory = directory, .heard_ms = loop_now_ms()};
+	*probe = (struct server_probe){.directory = directory,
+				       .interval_ms = rarely ? SERVER_PROBE_RARE_MS
+							     : SERVER_PROBE_INTERVAL_MS,
+				       .heard_ms = loop_now_ms()};
 	for (size_t i = 0; i < SERVER_PROBES_EARLIER; i++)
 		probe->earlier[i] = -1;
 	start_child(probe);
@@ -111,6 +116,7 @@ static bool add_child(struct server_probe *probe)
 
 bool server_probe_ask(struct server_probe *probe)
 {
+	probe->interval_ms = SERVER_PROBE_INTERVAL_MS;
 	if (loop_now_ms() - probe->heard_ms > SERVER_PROBE_INTERVAL_MS + ANSWER_MS)
 		return add_child(probe);
 	/* A full pipe holds requests enough. */

@@ -14,6 +14,7 @@
 #include <sys/types.h>
 
 #define SERVER_PROBE_INTERVAL_MS 2000
+#define SERVER_PROBE_RARE_MS	 30000
 #define SERVER_PROBES_EARLIER	 7
 
 struct server_probe {
@@ -24,11 +25,12 @@ struct server_probe {
 	pid_t earlier[SERVER_PROBES_EARLIER];
 	int answers; /* readable when one has come */
 	int requests;
+	int interval_ms;
 	uint64_t heard_ms; /* when the server last answered; at first, when asking began */
 };
 
-/* A failure is printed, and leaves no child. */
-void server_probe_start(struct server_probe *probe, const char *directory);
+/* A failure is printed, and leaves no child. `rarely`: until the first server_probe_ask(). */
+void server_probe_start(struct server_probe *probe, const char *directory, bool rarely);
 void server_probe_stop(const struct server_probe *probe);
 
 /* The server has shown itself, and is asked at once. True if another child had to do it. */

@@ -36,6 +36,7 @@
 #include "services/nfs/share/server_probe.h"
 #include "services/nfs/share/silence.h"
 #include "services/nfs/share/stuck.h"
+#include "services/nfs/share/watcher.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
@@ -43,15 +44,16 @@
 #include "src/worker/worker.h"
 #include "src/kernel/kernel_file.h"
 
-#define PATH_BYTES	   320
-#define CONNECT_TIMEOUT_MS 1000
-#define RETRY_FIRST_MS	   50
-#define RETRY_MAX_MS	   500
-#define MOUNT_TIMEOUT_MS   15000
-#define UMOUNT_TIMEOUT_MS  4000
-#define UMOUNT_FORCE_MS	   2000
-#define REPEATED_MS	   200 /* an announcement so soon after another one is the same */
-#define LOG_EVERY_TRIES	   20
+#define PATH_BYTES	    320
+#define CONNECT_TIMEOUT_MS  1000
+#define RETRY_FIRST_MS	    50
+#define RETRY_MAX_MS	    500
+#define MOUNT_TIMEOUT_MS    15000
+#define UMOUNT_TIMEOUT_MS   4000
+#define UMOUNT_FORCE_MS	    2000
+#define REPEATED_MS	    200	  /* an announcement so soon after another one is the same */
+#define STANDBY_PATIENCE_MS 30000 /* longer than a takeover */
+#define LOG_EVERY_TRIES	    20
 
 static void sleep_ms(int ms)
 {
@@ -281,7 +283,9 @@ struct mounted {
 	bool read_only;
 	uint32_t lease_ms; /* of the server */
 	uint32_t silence_ms;
-	int pin; /* keeps it from being unmounted */
+	int pin;				 /* keeps it from being unmounted */
+	char fifo[PATH_BYTES + INET_ADDRSTRLEN]; /* of watcher.h; "": this process always watches */
+	int election;
 };
 
 static void set_sign(const struct mounted *mounted, bool away)
@@ -313,6 +317,27 @@ static void let_go(const struct mounted *mounted)
 		umount_within(mounted->directory, MNT_FORCE, UMOUNT_FORCE_MS);
 }
 
+/*
+ * While another process watches the server. That one cannot remount this share, so a late answer to
+ * our own rare probe ends the wait too. True: told to stop.
+ */
+static bool stand_by(struct mounted *mounted, struct server_probe *probe, int signals)
+{
+	struct pollfd wait[] = {{signals, POLLIN, 0}, {probe->answers, POLLIN, 0}, {-1, POLLIN, 0}};
+
+	for (;;) {
+		wait[2].fd = mounted->election;
+		if (poll(wait, 3, SERVER_PROBE_RARE_MS + STANDBY_PATIENCE_MS) <= 0 ||
+		    wait[0].revents || (wait[1].revents && server_probe_hear(probe) <= 0))
+			return wait[0].revents;
+		if (!wait[2].revents)
+			continue;
+		close(mounted->election);
+		if (watcher_elect(mounted->fifo, &mounted->election))
+			return false;
+	}
+}
+
 /* Until told to stop. When the server's answers stay away, that is said, once. False: it has to be
  * mounted anew. */
 static bool hold(const struct mounted *mounted, struct in_addr own, struct in_addr server,
@@ -321,9 +346,11 @@ static bool hold(const struct mounted *mounted, struct in_addr own, struct in_ad
 	bool silent = false, stuck = false;
 	struct stuck requests = {0};
 	uint64_t announced_ms = 0;
-	struct silence silence = {probe->heard_ms, probe->heard_ms, mounted->silence_ms};
+	struct silence silence = {loop_now_ms(), loop_now_ms(), mounted->silence_ms};
 	const int arp = moved_listen(own);
 
+	if (probe->interval_ms == SERVER_PROBE_RARE_MS) /* nobody may have heard the last one */
+		server_announced(probe, server, &announced_ms, &silence);
 	while (!stuck) {
 		struct pollfd wait[3] = {
 			{.fd = signals, .events = POLLIN},
@@ -376,11 +403,15 @@ static bool watch(struct mounted *mounted, struct in_addr own, struct in_addr se
 {
 	struct server_probe probe;
 
-	server_probe_start(&probe, mounted->directory);
+	const bool waits = mounted->fifo[0] && !watcher_elect(mounted->fifo, &mounted->election);
+	server_probe_start(&probe, mounted->directory, waits);
 	mounted->pin = open(mounted->directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	set_sign(mounted, false);
 	worker_ready();
-	const bool told = hold(mounted, own, server, &probe, signals);
+	const bool told = (waits && stand_by(mounted, &probe, signals)) ||
+			  hold(mounted, own, server, &probe, signals);
+	if (mounted->election >= 0)
+		close(mounted->election);
 	set_sign(mounted, true);
 	if (mounted->pin >= 0)
 		close(mounted->pin);
@@ -401,7 +432,12 @@ static int serve(const struct worker_context *context, const struct cluster_shar
 				  strcmp(context->self->role, "web") == 0,
 				  context->cluster->timers.nfs_lease,
 				  silence_limit_ms(context->cluster->timers.lease),
+				  -1,
+				  "",
 				  -1};
+	if (!mounted.read_only && site_can_rest(share))
+		snprintf(mounted.fifo, sizeof(mounted.fifo), "%s/.watcher-%s", base,
+			 inet_ntoa(address));
 	if ((mkdir(base, 0755) < 0 && errno != EEXIST) ||
 	    (mkdir(directory, 0755) < 0 && errno != EEXIST)) {
 		log_warn("make directory %s", directory);
