@@ -51,6 +51,8 @@ COMMAND_LINE = [
     "cryptomgr.notests",
     # Nobody reads it here; without it, calls that a filter refuses can be counted (src/process/denied.h).
     "audit=0",
+    # With huge pages, each small service and each idle PHP worker takes 2 to 8 MiB more.
+    "transparent_hugepage=madvise",
 ]
 
 # The default, tmpfs, may fill only half of the memory that the initrd leaves.
