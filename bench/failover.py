@@ -42,6 +42,7 @@ os.environ["DEMO_FAILBACK"] = "no"
 import author  # noqa: E402
 import nodes  # noqa: E402  pylint: disable=wrong-import-position
 import vrrp  # noqa: E402  pylint: disable=wrong-import-position
+from machine import accelerator  # noqa: E402
 
 PATIENCE_S = 20
 SETTLE_S = 300
@@ -269,7 +270,7 @@ class Bench:
         self.cluster = nodes.Cluster(options.directory, options.plain or self.needs_plain)
         if not self.cluster.plain:
             self.cluster.environment = {"DEMO_OPTIONS": "client-requests = none"}  # all its clients have one address
-        self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None).machines
+        self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None, plain=self.cluster.plain).machines
         self.deaths, self.clients = [], []
 
     # --- before and after
@@ -432,6 +433,23 @@ class Bench:
         self.disturb(case, {"web power cut": self.page()}, node, "web", self.kill(node))
         self.start_again(node)
 
+    def case_web_off(self, case):
+        """As web-cold, but this program powers the spare on: a host cannot join a cluster that has the tunnel."""
+        node = self.holder("web")
+        spare = self.machines[self.other(node)]
+        kind = accelerator(self.cluster.state, nodes.state.boot_id())
+        self.cluster.demo("stop", spare.name)
+
+        def fault():
+            begun = time.monotonic()
+            self.kill(node)()
+            nodes.wait_for("its death", lambda: self.first_death(node, begun))
+            spare.start(kind)
+
+        client = Steady(self.cluster.port, "a.example", "/who.php?json", every_s=0.25)
+        self.disturb(case, {"web power cut, the other one boots": client}, node, "web", fault)
+        self.start_again(node)
+
     def case_web_hung(self, case):
         node = self.holder("web")
         process = self.machines[node].process
@@ -471,7 +489,7 @@ class Bench:
         self.disturb(case, clients, node, None, lambda: self.cluster.do(node, "lease", "move", "nfs-a", self.other(node)), detect=False)
 
     CASES = {"page": case_page, "web-moved": case_web_moved, "web-hung": case_web_hung, "web": case_web_killed, "php": case_php_killed,
-             "data-moved": case_data_moved, "data-disk": case_data_disk, "data": case_data_killed}
+             "data-moved": case_data_moved, "data-disk": case_data_disk, "data": case_data_killed, "web-off": case_web_off}
 
 
 class Vrrp(Bench):

@@ -21,9 +21,13 @@
 #           only when asked for)
 #   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
-#   sites   10, 100 and 1,000 sites; then pages, the page cache and small files beside nginx with php-fpm on
-#           one machine (half an hour; only when asked for)
-#   files   flushes, bytes and packets for each small file (5 minutes; only when asked for)
+#   sites   boot, `apply` and memory with 10, 100 and 1,000 small sites (half an hour; only when asked for)
+#   density the memory of WordPress sites on four php nodes, on two, and on one server (two hours; only when
+#           asked for; `--sites N`)
+#   waking  the first page of a resting WordPress (10 minutes; only when asked for)
+#   web     files, cached pages and TLS connections beside plain nginx (10 minutes; only when asked for)
+#   files   flushes, bytes and packets for each small file, beside NFS on ext4 on DRBD (20 minutes; only when
+#           asked for)
 #   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
 #           300,000 files (hours; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
@@ -33,6 +37,8 @@
 set -euo pipefail
 cd "$TOP"
 . "$TOP/image/packages.sh"
+
+WITH_OPTIONS='failover|beside|sandbox|site|sites|density|waking|web|files'
 
 bench_size() {
 	printf '%-44s %8d bytes\n' "build/supervisor" "$(stat -c %s "$BUILD/supervisor")"
@@ -101,23 +107,13 @@ bench_sandbox() {
 	/usr/bin/python3 -B "$TOP/bench/sandbox.py" "${options[@]}"
 }
 
-bench_sites() {
-	need_packages build bake demo switch test # MariaDB, for --app wordpress
-	/usr/bin/python3 -B "$TOP/bench/sites.py" "${options[@]}"
-}
-
-bench_files() {
-	need_packages build bake demo switch
-	/usr/bin/python3 -B "$TOP/bench/files.py" "${options[@]}"
+with_wordpress() { # NAME
+	need_packages build bake demo switch test
+	/usr/bin/python3 -B "$TOP/bench/$1.py" "${options[@]}"
 }
 
 bench_full() {
 	FULL_SIZES='empty tenth full' "$TOP/build.sh" test full -- -k 'loses_power or is_saved'
-}
-
-bench_site() {
-	need_packages build bake demo switch test # MariaDB, for --app wordpress
-	/usr/bin/python3 -B "$TOP/bench/pages.py" "${options[@]}"
 }
 
 main() {
@@ -128,21 +124,23 @@ main() {
 		shift
 	done
 	options=("$@")
-	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites|files)$ ]]; then
+	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^($WITH_OPTIONS)$ ]]; then
 		names=(help)
 		options=()
 	fi
 	[ ${#names[@]} -gt 0 ] || names=(all)
-	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^(failover|beside|sandbox|site|sites|files)$ ]] || die "only failover, beside, sandbox, site, sites and files have options, found: $*"
+	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^($WITH_OPTIONS)$ ]] || die "only ${WITH_OPTIONS//|/, } have options, found: $*"
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | site | sites | files | full) "bench_$name" ;;
+		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | full) "bench_$name" ;;
+		sites | density | waking | web | files) with_wordpress "$name" ;;
+		site) with_wordpress pages ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, files, full, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, density, waking, web, files, full, all" ;;
 		esac
 	done
 }

@@ -1,7 +1,6 @@
 """What resting sites cost: ./build.sh bench sites
 
 The demo with WordPress is booted with 1,000, then 100 and then 10 sites, on the same disks. Ten sites get a request every five seconds.
-The largest cluster is also compared with one server (one_server.py).
 """
 
 import argparse
@@ -18,7 +17,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-import one_server
+from one_server import used_mib
 from pages import Machines  # it sets the path of the others
 
 import nodes
@@ -64,11 +63,6 @@ def busy_sites(cluster: nodes.Cluster) -> Iterator[None]:
         thread.join()
 
 
-def used_mib(cluster: nodes.Cluster, node: str) -> float:
-    kib = dict(re.findall(r"(\w+):\s+(\d+)", cluster.read(node, "/proc/meminfo")))
-    return (int(kib["MemTotal"]) - int(kib["MemAvailable"])) / 1024
-
-
 def php_start(cluster: nodes.Cluster, site: str) -> float:
     """The page of a site that is awake, but whose PHP does not run."""
     for node in nodes.of_role("php"):
@@ -86,7 +80,7 @@ def boot(cluster: nodes.Cluster, count: int) -> None:
     cluster.demo("--sites", str(count), "--deadline", "1500", "up", timeout=nodes.UP_S)
 
 
-def measure(cluster: nodes.Cluster, count: int, compares: bool) -> dict[str, float]:
+def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
     cluster.wait_home(600)
     row = {f"boot of a {role} node, s": max(int(re.findall(r"all services ready after (\d+)", cluster.console(node))[0])
                                             for node in nodes.of_role(role)) / 1000 for role in ("data", "web", "php")}
@@ -98,13 +92,10 @@ def measure(cluster: nodes.Cluster, count: int, compares: bool) -> dict[str, flo
     with busy_sites(cluster):
         row["warm page, ms"] = 1000 * statistics.median(wait_page(cluster, "s2.example") for _ in range(100))
         for role in ("php", "web", "data"):
-            row[f"memory of a {role} node, MiB"] = max(used_mib(cluster, node) for node in nodes.of_role(role))
+            row[f"memory of a {role} node, MiB"] = max(used_mib(cluster.read(node, "/proc/meminfo")) for node in nodes.of_role(role))
         new = 3000 + count  # no directory has this name yet
         row["`apply` of one more site, s"] = statistics.median(
             seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(SAMPLES))
-    if compares:
-        print(count, row, flush=True)
-        one_server.compare(cluster)
     with busy_sites(cluster):
         row["power cut of the web node, s"] = power_cut(cluster, "web1", "/", 0.5)
         row["power cut of the file server, s"] = power_cut(cluster, "data1", f"/missing-{count}", 120, 404)
@@ -134,7 +125,7 @@ def main() -> None:
                 cluster.wait_ready(["data1"], 600)
             if columns or not options.state:
                 boot(cluster, count)
-            columns.insert(0, measure(cluster, count, compares=count == sizes[-1]))
+            columns.insert(0, measure(cluster, count))
             print(count, columns[0], flush=True)
     finally:
         if not options.state:

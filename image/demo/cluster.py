@@ -22,9 +22,10 @@ from baking import php
 from machine import Machine
 from state import DemoError
 
+PHP_NODES = int(os.environ.get("DEMO_PHP_NODES", "2"))
 NODES = {  # name: (role, last byte of the address)
     "data1": ("data", 11), "data2": ("data", 12),
-    "php1": ("php", 21), "php2": ("php", 22),
+    **{f"php{number}": ("php", 20 + number) for number in range(1, PHP_NODES + 1)},
     "web1": ("web", 31), "web2": ("web", 32),
 }
 ROLES = ("data", "php", "web")
@@ -39,6 +40,7 @@ PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share m
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
 DATA_MEMORY_MIB = int(os.environ.get("DEMO_DATA_MEMORY", "0"))  # 0: just enough
+PHP_MEMORY_MIB = int(os.environ.get("DEMO_PHP_MEMORY", "0"))
 LARGE_PHP = os.environ.get("DEMO_LARGE_PHP") == "yes"  # as with --app
 DATA_PROCESSORS = int(os.environ.get("DEMO_DATA_PROCESSORS", "1"))
 RESTIC = ["restic"] if os.environ.get("DEMO_RESTIC") == "yes" else []  # in a data image that has MariaDB
@@ -160,6 +162,8 @@ class Cluster:
             machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
         if not self.plain:
             machine.memory_mib += production.MORE_MEMORY_MIB
+        if role == "php":
+            machine.memory_mib = PHP_MEMORY_MIB or machine.memory_mib
         if role == "data":
             machine.memory_mib, machine.processors = DATA_MEMORY_MIB or machine.memory_mib, DATA_PROCESSORS
         return machine

@@ -297,15 +297,20 @@ static void own_as_folder(const char *path)
 	     path);
 }
 
+static void make_folders(char *path)
+{
+	for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+		*slash = '\0';
+		if (access(path, F_OK) < 0 && mkdir(path, strstr(path, "/.") ? 0700 : 0755) == 0)
+			own_as_folder(path);
+	}
+}
+
 static void copy_file(FILE *from, char *path, size_t bytes)
 {
 	static char content[1 << 20];
-	char *slash = strrchr(path, '/');
 
-	*slash = '\0';
-	if (mkdir(path, 0700) == 0)
-		own_as_folder(path);
-	*slash = '/';
+	make_folders(path);
 	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644);
 	own_as_folder(path);
 	for (size_t part; (part = bytes < sizeof(content) ? bytes : sizeof(content)); bytes -= part)

@@ -72,8 +72,8 @@ def toggle_local(path):
 
 
 class Cluster(nodes.Cluster):
-    def __init__(self, size, directory):
-        super().__init__(directory)
+    def __init__(self, size, directory, plain=True):
+        super().__init__(directory, plain)
         self.size, self.files_read = size, {}
         self.repository = os.path.join(directory, "rest.socket")
         self.environment = {**ENVIRONMENT, "DEMO_SERVICES": f"{OUTSIDE}:8000={self.repository}"}
@@ -83,7 +83,7 @@ class Cluster(nodes.Cluster):
         shutil.copy(lone.trouble_program(self.directory), self.site)
 
     def image(self, role):
-        return nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, app="wordpress", database=True, plain=True).image(role)
+        return nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, app="wordpress", database=True, plain=self.plain).image(role)
 
     def disk(self, node):
         return os.path.join(self.state.disks, f"{node}-data.raw")
@@ -129,6 +129,8 @@ class Cluster(nodes.Cluster):
         self.state.make()
         subprocess.run(["truncate", "-s", f"{DISK_MIB}M", *map(self.disk, of_role("data"))], check=True)
         self.boot()
+        if self.size != EMPTY:
+            self.wait_seeds(self.size.sites)
         self.demo("down", timeout=UP_S)
         for node in of_role("data"):
             with open(os.path.join(self.state.cluster, f"{node}.conf"), "a", encoding="ascii") as file:
@@ -158,17 +160,22 @@ class Cluster(nodes.Cluster):
         return disks.Tools(os.path.join(self.image("data"), "initrd"), folder)
 
     def with_tables(self, disk, folder):
-        """The database's files after the image's server has made the tables, on this host. Each has its number as its one row."""
-        tools, sites = self.tools(folder / "tools"), self.size.site_names()
-        tools.run("debugfs.ocfs2", "-R", f"rdump /.database/files {folder}", disk)
+        """Each table has its number as its one row."""
+        sites = self.size.site_names()
         statements = "".join(f"CREATE OR REPLACE TABLE {site.replace('.', '_')}.old{number} (n INT PRIMARY KEY) SELECT {number} AS n;\n"
                              for site in sites for number in range(1, self.size.tables + 1))
+        yield from self.database_after(statements, disk, folder)
+        yield from ((f"/data/{site}/tables.php", pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()) for site in sites)
+
+    def database_after(self, statements, disk, folder):
+        """The database's files after the image's server has run the statements, on this host."""
+        tools = self.tools(folder / "tools")
+        tools.run("debugfs.ocfs2", "-R", f"rdump /.database/files {folder}", disk)
         done = tools.run("mariadbd", "--no-defaults", "--bootstrap", f"--datadir={folder}/files", f"--lc-messages-dir={tools.root}/usr/share/mysql",
                          "--innodb-data-file-path=ibdata1:4M:autoextend", "--innodb-log-file-size=32M", "--aria-log-file-size=8M",
                          f"--tmpdir={folder}", "--debug-no-sync", "--innodb-flush-log-at-trx-commit=0", answer=statements)
         assert done.returncode == 0, done.stderr[-2000:]
         yield from ((f"/data/.database/{path.relative_to(folder)}", path.read_bytes()) for path in folder.glob("files/**/*") if path.is_file())
-        yield from ((f"/data/{site}/tables.php", pathlib.Path(TOP, "tests/vm/site/tables.php").read_bytes()) for site in sites)
 
     # --- using it
 
@@ -244,10 +251,14 @@ class Cluster(nodes.Cluster):
         return count
 
 
-@contextlib.contextmanager
 def own_machines(size, name="full", **environment):
     cluster = Cluster(size, os.path.join(nodes.BUILD, f"vm-test-{name}"))
     cluster.environment |= environment
+    return running(cluster)
+
+
+@contextlib.contextmanager
+def running(cluster):
     os.makedirs(cluster.directory, exist_ok=True)
     cluster.make_site()
     try:

@@ -33,8 +33,7 @@ import agent  # noqa: E402
 import cluster as recipe  # noqa: E402
 import state  # noqa: E402
 
-NODES = {"data1": "10.77.0.11", "data2": "10.77.0.12", "php1": "10.77.0.21", "php2": "10.77.0.22",
-         "web1": "10.77.0.31", "web2": "10.77.0.32"}
+NODES = {name: f"{recipe.NETWORK}.{number}" for name, (_, number) in recipe.NODES.items()}
 SHARES = {"a.example": ("10.77.0.101", "data1"), "b.example": ("10.77.0.102", "data2")}
 PORTS = {"a.example": 9001, "b.example": 9002}  # of their PHP workers
 USERS = {"a.example": 1001, "b.example": 1002}
