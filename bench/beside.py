@@ -26,7 +26,7 @@ def tell_qemu(bench: Any, command: str) -> None:
 def new_bench(kind: Any, name: str, plain: bool) -> Any:
     directory = os.path.join(nodes.BUILD, "bench-beside", name)
     os.makedirs(directory, exist_ok=True)
-    options = argparse.Namespace(directory=directory, plain=plain, timeline=False, packets=False)
+    options = argparse.Namespace(directory=directory, plain=plain, timeline=False, packets=False, every=0.05)
     return kind(options, failover.Results(os.path.join(directory, "results.json"), resume=False))
 
 

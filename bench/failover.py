@@ -334,13 +334,13 @@ class Bench:
     # --- clients
 
     def page(self):
-        return Steady(self.cluster.port, "a.example", "/who.php?json")
+        return Steady(self.cluster.port, "a.example", "/who.php?json", every_s=self.options.every)
 
     def reader(self):
-        return Steady(self.cluster.port, "a.example", "/note.php", every_s=0.1)
+        return Steady(self.cluster.port, "a.example", "/note.php", every_s=2 * self.options.every)
 
     def writer(self):
-        return Steady(self.cluster.port, "a.example", "/record.php", {"do": "append", "client": 90}, every_s=0.1)
+        return Steady(self.cluster.port, "a.example", "/record.php", {"do": "append", "client": 90}, every_s=2 * self.options.every)
 
     # --- one fault
 
@@ -357,7 +357,7 @@ class Bench:
         """A site that is still at what was before would be measured for that. It is said when it takes long."""
         begin = time.monotonic()
         time.sleep(1.5)
-        while not all(client.good() and client.good()[-1][0] > time.monotonic() - 0.5 for client in clients):
+        while not all(client.good() and client.good()[-1][0] > time.monotonic() - 0.4 - client.every_s for client in clients):
             if time.monotonic() > begin + SETTLE_S:
                 raise Lost(f"the site does not answer within {SETTLE_S} s")
             time.sleep(0.1)
@@ -403,7 +403,7 @@ class Bench:
             self.results.add(run)
             print(f"    {what}, {node}: " + ", ".join(f"{name} {run[name]:.2f}" for name in ("detection", "takeover", "gap")
                                                       if run[name] is not None)
-                  + f", failed {run['under_way']} + {run['failed']}, load {load:.1f}", flush=True)
+                  + f", failed {run['under_way']} + {run['failed']}, load {load:.1f}", *{answer[3] for answer in list(client.answers)}, flush=True)
         if timeline:
             more = [(t, f"client {what}: answered") for what, client in clients.items()
                     for t, _ in [next(((t, by) for t, by in client.good() if t > start + 0.5), (start, None))]]
@@ -611,7 +611,7 @@ class Database(Bench):
         return (*super().addresses(), "db")
 
     def asker(self):
-        return Steady(self.cluster.port, "a.example", "/words.php", every_s=0.1)
+        return Steady(self.cluster.port, "a.example", "/words.php", every_s=2 * self.options.every)
 
     def rehearse(self):
         """Each data machine has begun a server since its boot, served pages with it, and ended it: what runs for the first time is translated
@@ -734,6 +734,7 @@ def main():
     known = [case for kind in KINDS for case in kind.CASES]
     parser.add_argument("--count", type=int, default=20, metavar="N", help="runs of each case (20)")
     parser.add_argument("--case", default=",".join(known), metavar="CASE,…", help=f"only these of {', '.join(known)}")
+    parser.add_argument("--every", type=float, default=0.05, metavar="S", help="seconds between two pages; more if they queue up (0.05)")
     parser.add_argument("--minutes", type=float, default=24 * 60, metavar="M", help="begin no run after so long")
     parser.add_argument("--resume", action="store_true", help="add to the results that are there")
     parser.add_argument("--table", action="store_true", help="measure nothing, print what is there")
