@@ -62,11 +62,15 @@ void plan_decide(struct room *room, struct sleeper *site, size_t count)
 	for (struct sleeper *next = NULL; (next = next_to_wake(site, count)); awake++, starting++) {
 		if (starting >= (next->wanted_ms ? STARTING_MAX : STARTING_FOR_TASKS))
 			break;
-		const uint64_t each = starting < STARTING_MIN ? PLAN_SITE_BYTES : APPLICATION_BYTES;
 		is_short = awake >= AWAKE_MAX ||
-			   room->available_bytes < reserve + (starting + 1) * each;
+			   room->available_bytes < reserve + (starting + 1) * PLAN_SITE_BYTES;
 		if (is_short && awake > 0)
 			break;
+		if (starting >= STARTING_MIN &&
+		    room->available_bytes < reserve + (starting + 1) * APPLICATION_BYTES) {
+			is_short = next->wanted_ms; /* a task can wait for its turn */
+			break;
+		}
 		next->verdict = VERDICT_WAKE;
 	}
 	if (is_short && room->now_ms >= room->evicted_ms + PLAN_EVICT_MS)
