@@ -47,7 +47,8 @@ def test_a_change_takes_effect_and_a_folder_below_can_open_itself(node):
 
 
 def test_one_request_cannot_make_the_web_server_read_many_files(node):
-    path = folder(node, "", {"d/" * depth + name: "#" for depth in range(12) for name in (".htaccess", "a.txt")}) + "/d" * 11
+    """Eight at a time. nginx tries a static file twice."""
+    path = folder(node, "", {"d/" * depth + name: "#" for depth in range(20) for name in (".htaccess", "a.txt")}) + "/d" * 19
     assert get(node, f"{path}/a.txt") == 503
     wait_for("the other files", lambda: get(node, f"{path}/a.txt") == "#")
 
