@@ -298,6 +298,8 @@ class Chaos:
         self.options = options
         self.cluster = (upgrade.Cluster(options.directory, options.upgrade_from) if options.upgrade_from
                         else nodes.Cluster(options.directory, options.plain))
+        if options.upgrade_from:
+            self.cluster.environment = nodes.longer_timers(lease_s=6, hold_s=60)
 
     def rehearse(self):
         """Each NFS address goes away and home again. What a machine runs for the first time is translated by the emulator, and the first

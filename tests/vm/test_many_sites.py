@@ -95,6 +95,24 @@ def test_a_site_wakes_for_a_request_and_rests_again(many, ssh):
     assert [many.get("/", f"s{number}.example")[1].split()[-1] for number in range(7, 11)] == list(map(home_of, range(7, 11)))
 
 
+def test_one_awake_site_watches_the_file_server_for_the_others(many):
+    """Each one sent a request every two seconds."""
+    numbers = [number for number in range(12, 30, 2) if home_of(number) == "php1"]
+
+    def watchers():
+        names = [path.removeprefix("/srv/") for path, (source, _, _) in many.mounts("php1").items() if ".101:/s" in source]
+        before = {name: many.asked("php1", "STATFS", name) for name in names}
+        time.sleep(8)
+        return [name for name in names if many.asked("php1", "STATFS", name) > before[name] + 1]
+
+    assert all(serves(many, number) for number in numbers)
+    first, = wait_for("a watcher", watchers)
+    many.do("php1", "restart", f"share@{first}", "--force")
+    assert all(serves(many, number) for number in numbers)
+    second, = wait_for("the next one", watchers)
+    assert second != first
+
+
 def test_a_static_file_is_logged_and_wakes_nothing(many):
     many.send("data2", "s11.example", {"note.txt": b"static"})
     assert many.get("/note.txt", "s11.example") == (200, "static")
