@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import tarfile
+import threading
 import time
 
 import pytest
@@ -270,6 +271,13 @@ def half_sent(site):
     client.stdin.flush()
     wait_for("the first file", (site.data / ".filling" / SHARE / "unpacking@data1" / "first").exists)
     return client, whole, whole[30000:]
+
+
+def test_a_fill_waits_for_a_slow_cleanup(site):
+    """On a busy disk the service itself held the lock for more than two seconds, and refused the only client."""
+    client, _, rest = half_sent(site)
+    threading.Timer(4, client.communicate, [rest]).start()
+    assert site.fill(SHARE, "--replace", archive=tar(("third", "3")))[0] == 0
 
 
 def test_who_is_killed_in_the_middle_leaves_nothing(site):

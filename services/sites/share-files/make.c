@@ -15,6 +15,7 @@
 #include "src/base/socket.h"
 #include "src/site/served.h"
 
+#define LOCK_MS	  2000 /* other sites wait meanwhile */
 #define FEW_SITES 32
 #define TURN_S	  10 /* by the wall clock: if the clocks differ, the work is only slower */
 
@@ -39,7 +40,7 @@ static int make_sessions(int root_fd, const struct cluster_share *share,
 	snprintf(path, sizeof(path), "%s/" SESSIONS, share->name);
 	if (tree_has(root_fd, path))
 		return 0;
-	const int fd = seed_lock_soon(root_fd, share->name);
+	const int fd = seed_lock_soon(root_fd, share->name, LOCK_MS);
 	if (fd < 0)
 		return -1;
 	int result = 0;

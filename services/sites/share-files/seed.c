@@ -20,7 +20,6 @@
 #define HELD_BYTES  (sizeof("held@") + HOST_NAME_MAX)
 #define SMALL_FILES 32
 #define SMALL_BYTES (1u << 20)
-#define LOCK_MS	    2000
 #define STATUS_MS   500
 #define LOG_MS	    10000
 
@@ -219,9 +218,9 @@ int seed_lock(int root_fd, const char *share_name)
 	return lock_filling(root_fd, share_name, LOCK_NB);
 }
 
-int seed_lock_soon(int root_fd, const char *share_name)
+int seed_lock_soon(int root_fd, const char *share_name, uint32_t wait_ms)
 {
-	const uint64_t end_ms = loop_now_ms() + LOCK_MS;
+	const uint64_t end_ms = loop_now_ms() + wait_ms;
 
 	for (;;) {
 		const int fd = seed_lock(root_fd, share_name);

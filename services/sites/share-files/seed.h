@@ -34,8 +34,8 @@ int seed_fill(int root_fd, const struct cluster_share *share, gid_t group);
  * another one has it.
  */
 int seed_lock(int root_fd, const char *share_name);
-/* The same, but it waits two seconds: share-files takes the lock briefly at each request. */
-int seed_lock_soon(int root_fd, const char *share_name);
+/* The same, but it waits: share-files takes the lock briefly at each request. */
+int seed_lock_soon(int root_fd, const char *share_name, uint32_t wait_ms);
 void seed_unlock(int root_fd, int filling_fd, const char *share_name);
 
 #endif

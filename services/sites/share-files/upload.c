@@ -35,6 +35,7 @@
 #include "src/site/tree_copy.h"
 #include "src/worker/worker.h"
 
+#define LOCK_MS	     15000 /* on a busy disk, the cleanup after another request takes seconds */
 #define TAR	     "/usr/bin/tar"
 #define LINE_BYTES   512
 #define PROGRESS_MS  1000
@@ -549,7 +550,7 @@ static bool is_possible(struct upload *u)
 	}
 	if (r->link[0] != '\0' && !may_link(u))
 		return false;
-	u->filling_fd = seed_lock_soon(u->root_fd, r->share);
+	u->filling_fd = seed_lock_soon(u->root_fd, r->share, LOCK_MS);
 	if (u->filling_fd < 0 && errno == EWOULDBLOCK)
 		tell(u, UPLOAD_FAILED,
 		     "its seed or other files are being copied into it: try again");
