@@ -27,9 +27,11 @@ import full  # noqa: E402
 import nodes  # noqa: E402
 
 CLIENTS = 2
-NEEDED = r"[^/]*\.php|wp-admin/includes/plugin.php|wp-(includes|content/themes)/.*(\.php|\.json|\.html|/style\.min\.css|five/style\.css|loader.min.js)"
-UNUSED = r"wp-includes/(SimplePie|ID3|IXR|PHPMailer|Text|sodium_compat|customize|css|Requests/src/(?!Autoload|Requests))|.*/styles/[^bs]"
+NEEDED = (r"[^/]*\.php|wp-admin/includes/(plugin|class-wp-site-health)\.php|"
+          r"wp-(includes|content/themes)/.*(\.php|\.json|\.html|/style\.min\.css|five/style\.css|loader\.min\.js)")
+UNUSED = r"wp-includes/(SimplePie|ID3|IXR|PHPMailer|Text|sodium_compat|customize|css|Requests/src/(?!Autoload|Req|Hook|Utility/I))|.*/styles/[^bs]"
 TABLES = "commentmeta comments links options postmeta posts term_relationships term_taxonomy termmeta terms usermeta users".split()
+Memory = dict[str, float]  # MiB in use, by machine
 
 
 @functools.cache
@@ -71,7 +73,7 @@ class Cluster(full.Cluster):
     def front_page(self, site: str) -> bytes:
         return get(https_port(self), site, "/")[1]
 
-    def memory(self, names: list[str]) -> dict[str, float]:
+    def memory(self, names: list[str]) -> Memory:
         return {name: one_server.used_mib(self.read(name, "/proc/meminfo")) for name in ("data1", "data2", "web1", *names)}
 
 
@@ -89,7 +91,7 @@ def visit(front_page: Callable[[str], bytes], sites: list[str]) -> list[float]:
         return list(pool.map(one, sites))
 
 
-def column(sites: list[str], front_page: Callable[[str], bytes], before: dict[str, float], memory: Callable[[], dict[str, float]]) -> dict[str, float]:
+def column(sites: list[str], front_page: Callable[[str], bytes], before: Memory, memory: Callable[[], Memory]) -> dict[str, float]:
     visit(front_page, sites)
     pages = visit(front_page, random.Random(1).choices(sites, [1 / rank for rank in range(1, len(sites) + 1)], k=2 * len(sites)))
     added = {name: mib - before[name] for name, mib in memory().items()}
