@@ -1,51 +1,48 @@
 /* Each awake site probed the file server every two seconds, and all of them reacted to a takeover. */
 #include <poll.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "services/nfs/share/watcher.h"
 
-static bool has_event(int fd)
+static void the_next_process_watches_when_the_first_has_ended(void **state)
 {
-	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 1;
-}
-
-static void there_is_always_exactly_one_watcher(void **state)
-{
-	char fifo[] = "/tmp/watcher-XXXXXX";
-	int fd[3];
+	char path[] = "/tmp/watcher-XXXXXX";
+	int status = 0;
 
 	(void)state;
-	close(mkstemp(fifo));
-	unlink(fifo);
-	for (size_t i = 0; i < 3; i++)
-		assert_int_equal(watcher_elect(fifo, &fd[i]), i == 0);
-	for (size_t next = 1; next < 3; next++) {
-		assert_false(has_event(fd[next]));
-		close(fd[next - 1]);
-		assert_true(has_event(fd[next]));
-		close(fd[next]);
-		assert_true(watcher_elect(fifo, &fd[next]));
-	}
-	unlink(fifo);
+	close(mkstemp(path));
+	const pid_t first = fork();
+	if (first == 0)
+		_exit(watcher_elect(path) < 0 && raise(SIGSTOP));
+	waitpid(first, &status, WUNTRACED);
+	struct pollfd end = {.fd = watcher_elect(path), .events = POLLIN};
+	const int early = poll(&end, 1, 0);
+	kill(first, SIGKILL);
+	assert_true(WIFSTOPPED(status) && end.fd >= 0 && early == 0);
+	assert_int_equal(poll(&end, 1, -1), 1);
+	assert_int_equal(watcher_elect(path), -1);
+	unlink(path);
 }
 
 static void after_an_error_each_process_watches(void **state)
 {
 	(void)state;
-	assert_true(watcher_elect("/dev/null/fifo", &(int){0}));
+	assert_int_equal(watcher_elect("/dev/null/lock"), -1);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(there_is_always_exactly_one_watcher),
+		cmocka_unit_test(the_next_process_watches_when_the_first_has_ended),
 		cmocka_unit_test(after_an_error_each_process_watches),
 	};
 

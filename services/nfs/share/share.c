@@ -284,8 +284,7 @@ struct mounted {
 	uint32_t lease_ms; /* of the server */
 	uint32_t silence_ms;
 	int pin;				 /* keeps it from being unmounted */
-	char fifo[PATH_BYTES + INET_ADDRSTRLEN]; /* of watcher.h; "": this process always watches */
-	int election;
+	char lock[PATH_BYTES + INET_ADDRSTRLEN]; /* of watcher.h; "": it always watches */
 };
 
 static void set_sign(const struct mounted *mounted, bool away)
@@ -321,21 +320,22 @@ static void let_go(const struct mounted *mounted)
  * While another process watches the server. That one cannot remount this share, so a late answer to
  * our own rare probe ends the wait too. True: told to stop.
  */
-static bool stand_by(struct mounted *mounted, struct server_probe *probe, int signals)
+static bool stand_by(const char *lock, int watcher, struct server_probe *probe, int signals)
 {
-	struct pollfd wait[] = {{signals, POLLIN, 0}, {probe->answers, POLLIN, 0}, {-1, POLLIN, 0}};
-
-	for (;;) {
-		wait[2].fd = mounted->election;
+	while (watcher >= 0) {
+		struct pollfd wait[] = {
+			{signals, POLLIN, 0}, {probe->answers, POLLIN, 0}, {watcher, POLLIN, 0}};
 		if (poll(wait, 3, SERVER_PROBE_RARE_MS + STANDBY_PATIENCE_MS) <= 0 ||
-		    wait[0].revents || (wait[1].revents && server_probe_hear(probe) <= 0))
+		    wait[0].revents || (wait[1].revents && server_probe_hear(probe) <= 0)) {
+			close(watcher);
 			return wait[0].revents;
-		if (!wait[2].revents)
-			continue;
-		close(mounted->election);
-		if (watcher_elect(mounted->fifo, &mounted->election))
-			return false;
+		}
+		if (wait[2].revents) {
+			close(watcher);
+			watcher = watcher_elect(lock);
+		}
 	}
+	return false;
 }
 
 /* Until told to stop. When the server's answers stay away, that is said, once. False: it has to be
@@ -403,15 +403,13 @@ static bool watch(struct mounted *mounted, struct in_addr own, struct in_addr se
 {
 	struct server_probe probe;
 
-	const bool waits = mounted->fifo[0] && !watcher_elect(mounted->fifo, &mounted->election);
-	server_probe_start(&probe, mounted->directory, waits);
+	const int watcher = mounted->lock[0] ? watcher_elect(mounted->lock) : -1;
+	server_probe_start(&probe, mounted->directory, watcher >= 0);
 	mounted->pin = open(mounted->directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	set_sign(mounted, false);
 	worker_ready();
-	const bool told = (waits && stand_by(mounted, &probe, signals)) ||
+	const bool told = stand_by(mounted->lock, watcher, &probe, signals) ||
 			  hold(mounted, own, server, &probe, signals);
-	if (mounted->election >= 0)
-		close(mounted->election);
 	set_sign(mounted, true);
 	if (mounted->pin >= 0)
 		close(mounted->pin);
@@ -433,10 +431,9 @@ static int serve(const struct worker_context *context, const struct cluster_shar
 				  context->cluster->timers.nfs_lease,
 				  silence_limit_ms(context->cluster->timers.lease),
 				  -1,
-				  "",
-				  -1};
+				  ""};
 	if (!mounted.read_only && site_can_rest(share))
-		snprintf(mounted.fifo, sizeof(mounted.fifo), "%s/.watcher-%s", base,
+		snprintf(mounted.lock, sizeof(mounted.lock), "%s/.watcher-%s", base,
 			 inet_ntoa(address));
 	if ((mkdir(base, 0755) < 0 && errno != EEXIST) ||
 	    (mkdir(directory, 0755) < 0 && errno != EEXIST)) {

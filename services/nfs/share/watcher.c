@@ -2,29 +2,31 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
-#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
 
-bool watcher_elect(const char *fifo, int *fd)
+int watcher_elect(const char *path)
 {
-	const bool exists = mkfifo(fifo, 0600) == 0 || errno == EEXIST;
-	/* The reader first: it gets a hangup only after it has seen a writer. */
-	const int reader = exists ? open(fifo, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
-	const int writer = reader >= 0 ? open(fifo, O_WRONLY | O_CLOEXEC) : -1;
+	const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
-	*fd = reader;
-	if (writer < 0) {
-		log_warn("open %s", fifo);
-		return true;
+	while (fd >= 0) {
+		struct flock lock = {.l_type = F_WRLCK};
+		if (fcntl(fd, F_SETLK, &lock) == 0)
+			return -1;
+		if (errno != EAGAIN || fcntl(fd, F_GETLK, &lock) < 0)
+			break;
+		if (lock.l_type == F_UNLCK)
+			continue;
+		const int pidfd = (int)syscall(SYS_pidfd_open, lock.l_pid, 0);
+		if (pidfd >= 0) {
+			close(fd);
+			return pidfd;
+		}
+		if (errno != ESRCH)
+			break;
 	}
-	if (flock(writer, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
-		close(writer);
-		return false;
-	}
-	close(reader);
-	*fd = writer;
-	return true;
+	log_warn("lock %s", path);
+	return -1;
 }

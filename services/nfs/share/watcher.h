@@ -2,17 +2,15 @@
  * Elects one of several processes to watch a file server. All mounts of a server share one
  * connection, so one process can follow its moves for hundreds of sites.
  *
- * The watcher has a FIFO open for writing, and holds its lock. The others wait for the hangup.
+ * The watcher holds the lock of a file. The others wait for its end.
  */
 #ifndef SUPERVISOR_SERVICES_SHARE_WATCHER_H
 #define SUPERVISOR_SERVICES_SHARE_WATCHER_H
 
-#include <stdbool.h>
-
 /*
- * True: the caller watches until it and its children close *fd. Also after an error, which is
- * printed. False: another process does; close *fd and try again when poll(2) reports an event on it.
+ * -1: the caller watches until it ends; also after an error, which is printed. Else a pidfd of the
+ * watcher: when it is readable, close it and try again.
  */
-bool watcher_elect(const char *fifo, int *fd);
+int watcher_elect(const char *path);
 
 #endif
