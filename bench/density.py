@@ -118,6 +118,7 @@ def measure_server(cluster: Cluster) -> dict[str, float]:
         server = one_server.Server(folder, cluster.image("php"), cluster.sites, files)
         try:
             server.begin()
+            nodes.wait_for("php-fpm", lambda: cluster.sites[-1] in server.read("/proc/1/net/unix"))
             return column(cluster.sites, server.front_page, server.memory(), server.memory)
         finally:
             server.kill()

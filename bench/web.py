@@ -107,7 +107,8 @@ def requests_per_second(cluster: nodes.Cluster, port: int, site: str, path: str,
         return bool(response.read()) and response.status == 200
 
     with contextlib.ExitStack() as stack:
-        return per_second([functools.partial(request, stack.enter_context(connected(port, site))) for _ in range(CLIENTS)])
+        rate = per_second([functools.partial(request, stack.enter_context(connected(port, site))) for _ in range(CLIENTS)])
+    return rate
 
 
 def connections_per_second(port: int) -> float:
