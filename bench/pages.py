@@ -216,13 +216,12 @@ class Local(lone.Lone):
         shutil.copytree(php_image, image, dirs_exist_ok=True)
         packages = debs.package_list(os.path.join(TOP, "image", "packages"))
         roles = ("common", "web", *(("data+mariadb",) if self.database else ()))
-        made = bake.Image(debs.Debs(CACHE, "local", ["tar", *(package for role in roles for package in packages[f"image-{role}"])]))
-        made.program("/usr/bin/tar", __file__)
+        made = bake.Image(debs.Debs(CACHE, "local", [package for role in roles for package in packages[f"image-{role}"]]))
         for role in roles:
             made.role(role)
         tree = cpio.Tree()
         for path, (mode, data, _) in made.tree.nodes.items():
-            if re.match(r"/usr/((sbin|lib|lib64|share/mysql)/|bin/tar$)", path) and data and mode & 0o170000 == 0o100000:
+            if re.match(r"/usr/(sbin|lib|lib64|share/mysql)/", path) and data and mode & 0o170000 == 0o100000:
                 tree.file(OPT + path, data, mode & 0o777)
         tree.link(OPT + "/lib", "usr/lib")
         tree.link(OPT + "/lib64", "usr/lib64")

@@ -75,7 +75,7 @@ def additions(role: str, site: dict[str, bytes]) -> bytes:
 
 
 def start(cluster: nodes.Cluster, site: dict[str, bytes], queries: list[str]) -> None:
-    """Ends the cluster's own storage for good. `site`: the files of FOLDER.
+    """The cluster's own disks stay, for the next `demo down` and `demo up`. `site`: the files of FOLDER.
 
     The service `fill` unpacks fill.tar. `writers` requests files.php with all `queries` at once.
     """
@@ -90,8 +90,10 @@ def start(cluster: nodes.Cluster, site: dict[str, bytes], queries: list[str]) ->
         vm.image = shutil.copytree(vm.image, f"{cluster.directory}/stock-{name}", ignore=shutil.ignore_patterns("disk.*"), dirs_exist_ok=True)
         with open(f"{vm.image}/initrd", "ab") as file:
             file.write(b"\0" * (-file.tell() % 4) + additions(vm.role, site))
-        for size in (0, 512 << 20) if vm.role == "data" else ():
-            os.truncate(vm.disks["data"][0], size)
+        if vm.role == "data":
+            with open(f"{vm.image}/data.raw", "wb") as disk:
+                disk.truncate(512 << 20)
+            vm.disks["data"] = (os.path.abspath(disk.name), False)
         shipped = pathlib.Path(nodes.TOP, f"profiles/{vm.role}.profile").read_text(encoding="utf-8").splitlines(keepends=True)
         profile = "".join(line for line in shipped if line.startswith(("role", "boot-modules")))
         cluster.configure(name, {f"profiles/{vm.role}.profile": profile + "services = log network gossip agent stock\non-request = fill writers\n",

@@ -68,12 +68,10 @@ REQUESTS = {  # site, path, encoding
 
 
 def start_plain_nginx(cluster: nodes.Cluster) -> None:
-    def shipped(name: str) -> str:
-        return pathlib.Path(nodes.TOP, name).read_text(encoding="utf-8")
-
+    profile = pathlib.Path(nodes.TOP, "profiles/web.profile").read_text(encoding="utf-8")
     files = {"cluster.conf": re.sub("cron = .*", "page-cache = 1h", cluster.cluster_file()), "services/plain/plain.service": SERVICE,
              "services/plain/conf.in": NGINX, "services/plain/static.in": STATIC,
-             "profiles/web.profile": shipped("profiles/web.profile") + "services = plain open-22\n",
+             "profiles/web.profile": profile + "services = plain open-22\n",
              "services/open-22.service": "kind = oneshot\nrequires = firewall\ncapabilities = net_admin\n"
                                          "start = /usr/sbin/nft insert rule inet firewall input tcp dport 22 accept\n"}
     for name, text in files.items():
