@@ -51,7 +51,7 @@ COMMAND_LINE = [
     "cryptomgr.notests",
     # Nobody reads it here; without it, calls that a filter refuses can be counted (src/process/denied.h).
     "audit=0",
-    # With huge pages, each small service and each idle PHP worker takes 2 to 8 MiB more.
+    # With huge pages, each small service takes 2 to 8 MiB more.
     "transparent_hugepage=madvise",
 ]
 

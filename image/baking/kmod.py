@@ -14,7 +14,7 @@ from .command import run
 # BTF only serves BPF tools. The signature goes with it: checking one costs more than loading the
 # module does, and nothing here enforces it (the kernel then says once that it is tainted).
 STRIP = ["--strip-debug", "--remove-section=.BTF", "--remove-section=.comment"]
-# A node has no tools for trace events. To register those of nfsv4 alone took almost a third of a web node's boot.
+# A node has no tools for trace events. Registering them takes over a billion instructions of a web node's boot.
 STRIP += ["--remove-section=_ftrace_events", "--remove-section=_ftrace_eval_map"]
 
 

@@ -9,6 +9,7 @@
  * While it is mounted, this process listens for its server's coming up on another node (moved.h),
  * and says when it does not answer. While nobody answers there is a file DIRECTORY/.NAME.away:
  * lighttpd, which serves all sites by one thread, looks for that before it touches the share.
+ * Of the sites that can rest, only one on each php node does this for a server (watcher.h).
  *
  * Web nodes mount it read-only: they hand out files, PHP alone writes them. The kernel follows no
  * symbolic link there, since lighttpd may read all sites (lighttpd/served.lua.in). Where a

@@ -4,7 +4,7 @@
 
 local REQUESTS_MIN = 4 -- in one second
 local UNCHANGED_S = 60 -- a file that has just changed may change again
-local TARGET_BYTES_MAX = 512
+local TARGET_BYTES_MAX = 512 -- with the host name: nginx stores both in each entry
 local FILE_BYTES_MAX = 128 << 10 -- a slow client keeps an expired copy alive
 local ENTRY_BYTES = 8 << 10
 local SITE_BYTES, NODE_BYTES = 1 << 20, 2 << 20
@@ -12,7 +12,7 @@ local SITE_BYTES, NODE_BYTES = 1 << 20, 2 << 20
 local round = {}
 
 return function(site, r)
-	local target, now = r.req_attr["request.orig-uri"], os.time()
+	local target, now = (r.req_attr["uri.authority"] or "") .. r.req_attr["request.orig-uri"], os.time()
 	if site.rates[1] or #target > TARGET_BYTES_MAX then -- a hit would not count for `rate-limit`
 		return false
 	elseif round.second ~= now then
