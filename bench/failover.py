@@ -42,7 +42,6 @@ os.environ["DEMO_FAILBACK"] = "no"
 import author  # noqa: E402
 import nodes  # noqa: E402  pylint: disable=wrong-import-position
 import vrrp  # noqa: E402  pylint: disable=wrong-import-position
-from machine import accelerator  # noqa: E402
 
 PATIENCE_S = 20
 SETTLE_S = 300
@@ -433,23 +432,6 @@ class Bench:
         self.disturb(case, {"web power cut": self.page()}, node, "web", self.kill(node))
         self.start_again(node)
 
-    def case_web_off(self, case):
-        """As web-cold, but this program powers the spare on: a host cannot join a cluster that has the tunnel."""
-        node = self.holder("web")
-        spare = self.machines[self.other(node)]
-        kind = accelerator(self.cluster.state, nodes.state.boot_id())
-        self.cluster.demo("stop", spare.name)
-
-        def fault():
-            begun = time.monotonic()
-            self.kill(node)()
-            nodes.wait_for("its death", lambda: self.first_death(node, begun))
-            spare.start(kind)
-
-        client = Steady(self.cluster.port, "a.example", "/who.php?json", every_s=0.25)
-        self.disturb(case, {"web power cut, the other one boots": client}, node, "web", fault)
-        self.start_again(node)
-
     def case_web_hung(self, case):
         node = self.holder("web")
         process = self.machines[node].process
@@ -489,7 +471,7 @@ class Bench:
         self.disturb(case, clients, node, None, lambda: self.cluster.do(node, "lease", "move", "nfs-a", self.other(node)), detect=False)
 
     CASES = {"page": case_page, "web-moved": case_web_moved, "web-hung": case_web_hung, "web": case_web_killed, "php": case_php_killed,
-             "data-moved": case_data_moved, "data-disk": case_data_disk, "data": case_data_killed, "web-off": case_web_off}
+             "data-moved": case_data_moved, "data-disk": case_data_disk, "data": case_data_killed}
 
 
 class Vrrp(Bench):
@@ -559,11 +541,10 @@ class Cold(Bench):
     """The second web node is switched off; the host, a member of the cluster, switches it on."""
 
     longest_s = 90
-    needs_plain = True
 
     def __init__(self, options, results):
         super().__init__(options, results)
-        self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None, True).machines
+        self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None, True, plain=self.cluster.plain).machines
 
     def up(self):
         self.cluster.up("--cold-spare")
@@ -738,7 +719,7 @@ def main():
     parser.add_argument("--minutes", type=float, default=24 * 60, metavar="M", help="begin no run after so long")
     parser.add_argument("--resume", action="store_true", help="add to the results that are there")
     parser.add_argument("--table", action="store_true", help="measure nothing, print what is there")
-    parser.add_argument("--plain", action="store_true", help="as `demo --plain`; keepalived and the cold spare are always so")
+    parser.add_argument("--plain", action="store_true", help="as `demo --plain`; keepalived is always so")
     parser.add_argument("--timeline", action="store_true", help="of each run, what happened on which machine when")
     parser.add_argument("--packets", action="store_true", help="of each run, what each machine sent and received")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "bench-failover"), metavar="DIR",

@@ -95,7 +95,8 @@ def cluster_file(keys, sites, php_version=None, top=(), tunnel=None):
         if role == "php":
             lines.append("cache = serial:cache")
     if host.NAME in keys:
-        lines += ["", f"[node {host.NAME}]", "role = host", f"address = {HOST_ADDRESS}", f"key = {keys[host.NAME]}"]
+        lines += ["", f"[node {host.NAME}]", "role = host", f"address = {network}.{host.LAST}/24", f"key = {keys[host.NAME]}"]
+        lines += [f"endpoint = {NETWORK}.{host.LAST}"] if tunnel else []
     addresses = [("web", 100, "web", "web1"), ("nfs-a", 101, "data", "data1"), ("nfs-b", 102, "data", "data2")]
     addresses += [("db", 103, "data", "data2")] if wants_database(sites) else []
     for name, number, role, prefer in addresses:
@@ -127,8 +128,8 @@ class Cluster:
         `database`: each share has one. `count`: small sites are added up to so many. `plain`: a new cluster does not get the settings of
         production.py."""
         self.state, self.build = state, build
-        # The host cannot join the tunnel, and images without a disk have none.
-        wants_plain = plain or cold_spare or bool(images and not os.path.exists(os.path.join(images, "web", "image.json")))
+        # Images without a disk have no tunnel.
+        wants_plain = plain or bool(images and not os.path.exists(os.path.join(images, "web", "image.json")))
         earlier = self._earlier_file()
         self.plain = wants_plain if earlier is None else "tunnel-key" not in earlier
         self.needs_reset = wants_plain and not self.plain
@@ -190,7 +191,7 @@ class Cluster:
 
     def prepare(self, say):
         if self.needs_reset:
-            raise DemoError("this demo has the tunnel, which does not go with --plain, --cold-spare or images without a disk: "
+            raise DemoError("this demo has the tunnel, which does not go with --plain or images without a disk: "
                             "`demo reset` removes it, another --state DIR has its own")
         self.shares = shares(self.site) if self.site else []
         if self.app:

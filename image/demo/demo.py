@@ -68,7 +68,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   --database            each site has a database: MariaDB on the data nodes. Also where an application asks for one
   --sites N             add small sites up to N, as s7.example. They rest while unused, and the application gets a page cache
   --plain               a new demo lacks the settings of `cluster create`: no tunnel, no nginx, sites that never rest, a lease of 1 s.
-                        Also with --cold-spare, and with --images that were baked without --disk
+                        Also with --images that were baked without --disk
   --cold-spare          `up` leaves web2 switched off. The host is a member of the cluster then, and switches web2 on when no
                         other web node is alive and ready; `ctl host ARG…` asks it. --no-cold-spare: a later `up` without
 """

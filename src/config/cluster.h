@@ -84,6 +84,8 @@ struct cluster {
 /* Whether it is one of the node's. */
 bool cluster_has_key(const struct cluster_node *node, const uint8_t key[KEY_BYTES]);
 bool cluster_has_role(const struct cluster *cluster, const char *role);
+/* A machine that runs VMs. It runs no code of sites, and stays outside the tunnel. */
+bool cluster_is_host(const struct cluster_node *node);
 /* NULL: no such name. */
 const struct cluster_node *cluster_find_node(const struct cluster *cluster, const char *name);
 const struct cluster_address *cluster_find_address(const struct cluster *cluster, const char *name);

@@ -11,6 +11,11 @@ bool cluster_has_key(const struct cluster_node *entry, const uint8_t key[KEY_BYT
 	return false;
 }
 
+bool cluster_is_host(const struct cluster_node *node)
+{
+	return strcmp(node->role, "host") == 0;
+}
+
 bool cluster_has_role(const struct cluster *cluster, const char *role)
 {
 	for (size_t i = 0; i < cluster->node_count; i++)

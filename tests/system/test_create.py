@@ -143,6 +143,7 @@ def test_a_mistake_in_the_file_is_named(client, old, new, message):
     ("any dhcp", "any dhcp via 192.0.2.9", 'found "via"'),
     ("any dhcp", "any dhcp mtu 900", 'found "900"'),
     ("endpoint = 192.0.2.2\n", "", "expected the keys card, endpoint and tunnel-key"),
+    ("role = php", "role = host", "a host stays outside the tunnel"),
     ("endpoint = 192.0.2.2", "endpoint = 192.0.2.1", "that no other node has"),
     ("10.77.0.101/24", "203.0.113.101/24", "only a web address may be public"),
     ("network = wireguard", "operator-from = 192.0.2.0/24", "a plain network has no firewall"),

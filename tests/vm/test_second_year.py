@@ -2,11 +2,13 @@
 
 import os
 import shutil
+import socket
+import subprocess
 import time
 
 import pytest
 
-from cloud import BOOT_S, Cloud, released_package, run, stock_debian
+from cloud import BOOT_S, OPERATOR, Cloud, address_of, released_package, run, stock_debian
 from hosting import CREATE
 from nodes import wait_for
 from test_rented import MACHINES, Rented
@@ -103,3 +105,23 @@ def test_a_new_laptop_needs_only_the_key_and_one_address(hosting):
     hosting.wait_whole()
     assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.10.2\n") == len(MACHINES), "the plan"
     hosting.serves_and_has_lost_nothing()
+
+
+def test_a_host_joins_from_outside_the_tunnel_and_gets_new_settings(hosting, tmp_path):
+    """It needs that for a cold spare. Here it is the operator's machine."""
+    keys = dict(line.split(" = ") for line in run(hosting.cloud.program, "keygen").splitlines() if " = " in line)
+    text = hosting.do("config").stdout + f"[node host]\nrole = host\naddress = 10.77.0.254/24\nendpoint = {OPERATOR}\nkey = {keys['key']}\n"
+    hosting.do("apply", "-", "--yes", input=text)
+    run("install", "-Dm600", "/dev/stdin", tmp_path / "etc/node.conf", input=f"name = host\nsecret-key = {keys['secret-key']}\n")
+    (tmp_path / "etc/cluster.conf").write_text(text)
+    script = 'mount --mkdir --bind etc /etc/supervisor; mount -t tmpfs -o mode=755 run /run; exec "$0" --profile=host'
+    with subprocess.Popen(["unshare", "--mount", "sh", "-ec", script, hosting.cloud.program], cwd=tmp_path) as host:
+        try:
+            hosting.wait_whole()
+            hosting.do("apply", "-", "--yes", input=f"sites-may-reach = 192.0.2.7\n{text}")
+            wait_for("the settings", lambda: "192.0.2.7" in run(hosting.cloud.program, "config", f"--config={tmp_path}/etc") or time.sleep(2))
+            with pytest.raises(TimeoutError):
+                socket.create_connection((hosting.servers["data1"].address, 7946), 10, (address_of(1), 0))
+            hosting.wait_whole()
+        finally:
+            host.terminate()

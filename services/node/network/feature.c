@@ -154,11 +154,11 @@ static const char *node_problem(const struct cluster *cluster, size_t index)
 {
 	const struct cluster_node *node = &cluster->node[index];
 	const struct network_node *own = network_node(cluster, node);
+	const bool has_key = !sodium_is_zero(own->tunnel_key, KEY_BYTES);
 
-	if (strcmp(node->role, "host") == 0)
-		return "a role other than host, which has no tunnel";
-	if (!own->cards.count || !node->endpoint.s_addr ||
-	    sodium_is_zero(own->tunnel_key, KEY_BYTES))
+	if (cluster_is_host(node) && (!node->endpoint.s_addr || own->cards.count || has_key))
+		return "an endpoint, and no card or tunnel-key: a host stays outside the tunnel";
+	if (!cluster_is_host(node) && (!node->endpoint.s_addr || !own->cards.count || !has_key))
 		return "the keys card, endpoint and tunnel-key";
 	if (!is_inside(cluster, node->address.address) ||
 	    node->address.length != cluster->node[0].address.length)
@@ -168,7 +168,7 @@ static const char *node_problem(const struct cluster *cluster, size_t index)
 	for (size_t i = 0; i < index; i++) {
 		const struct network_node *other = network_node(cluster, &cluster->node[i]);
 		if (cluster->node[i].endpoint.s_addr == node->endpoint.s_addr ||
-		    memcmp(other->tunnel_key, own->tunnel_key, KEY_BYTES) == 0)
+		    (has_key && memcmp(other->tunnel_key, own->tunnel_key, KEY_BYTES) == 0))
 			return "an endpoint and a tunnel-key that no other node has";
 	}
 	return NULL;
@@ -289,15 +289,25 @@ static bool read_health(struct expansion *e)
 	return !port || variable_add_number(e, port);
 }
 
-static bool read_endpoints(struct expansion *e)
+static bool add_endpoints(struct expansion *e, bool of_hosts)
 {
 	for (size_t i = 0; i < e->cluster->node_count; i++) {
 		const struct in_addr endpoint = e->cluster->node[i].endpoint;
-		if (endpoint.s_addr &&
+		if (endpoint.s_addr && cluster_is_host(&e->cluster->node[i]) == of_hosts &&
 		    !variable_add(e, arena_printf(e->arena, "%s", inet_ntoa(endpoint))))
 			return false;
 	}
 	return true;
+}
+
+static bool read_endpoints(struct expansion *e)
+{
+	return add_endpoints(e, false);
+}
+
+static bool read_hosts(struct expansion *e)
+{
+	return add_endpoints(e, true);
 }
 
 /* Where a site's own name may lead. */
@@ -356,6 +366,7 @@ static const struct variable variables[] = {
 	{"tunnel-port", OF_CLUSTER, FORM_PORT, .at = AT(port)},
 	{"firewall", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "firewall"},
 	{"firewall.endpoints", OF_CLUSTER, FORM_LIST, .read = read_endpoints},
+	{"firewall.hosts", OF_CLUSTER, FORM_LIST, .read = read_hosts},
 	{"firewall.network", OF_NODE, FORM_VALUE, .read = read_network},
 	{"firewall.public-ports", OF_NODE, FORM_LIST, .read = read_public_ports},
 	{"firewall.operator-from", OF_CLUSTER, FORM_LIST, .read = read_operator_from},

@@ -133,7 +133,7 @@ void wireguard_set_peers(struct wireguard *wireguard, const struct worker_contex
 	wireguard->peer_count = 0;
 	for (const struct cluster_node *node = cluster->node;
 	     node < cluster->node + cluster->node_count; node++) {
-		if (node == context->self || node->key_count == 0)
+		if (node == context->self || node->key_count == 0 || cluster_is_host(node))
 			continue;
 		wireguard->peer[wireguard->peer_count++] = node;
 		if (link_set_flooding(&wireguard->outside, wireguard->cluster_link,

@@ -149,13 +149,13 @@ static const char *allowed_sources(struct arena *arena, const struct cluster *cl
 	const char *pattern = "*,!127.0.0.0/8";
 
 	for (size_t i = 0; pattern && i < cluster->node_count; i++)
-		if (strcmp(cluster->node[i].role, "host") != 0)
+		if (!cluster_is_host(&cluster->node[i]))
 			pattern = arena_printf(arena, "%s,!%s", pattern,
 					       inet_ntoa(cluster->node[i].address.address));
-	for (size_t i = 0;
-	     pattern && network_settings(cluster)->wireguard && i < cluster->node_count; i++)
-		pattern = arena_printf(arena, "%s,!%s", pattern,
-				       inet_ntoa(cluster->node[i].endpoint));
+	for (size_t i = 0; pattern && i < cluster->node_count; i++)
+		if (!cluster_is_host(&cluster->node[i]) && cluster->node[i].endpoint.s_addr)
+			pattern = arena_printf(arena, "%s,!%s", pattern,
+					       inet_ntoa(cluster->node[i].endpoint));
 	return pattern;
 }
 

@@ -67,8 +67,10 @@ static void start(struct settings *settings, struct settings_peer *peer)
 {
 	const struct cluster *cluster = settings->context.cluster;
 	const struct cluster_node *node = cluster_find_node(cluster, peer->name);
+	const bool outside = node->endpoint.s_addr && cluster_is_host(settings->context.self);
 	const struct sockaddr_in address = {.sin_family = AF_INET,
-					    .sin_addr = node->address.address,
+					    .sin_addr = outside ? node->endpoint
+								: node->address.address,
 					    .sin_port = htons(cluster->gossip_port)};
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 

@@ -20,12 +20,15 @@
 #define LOOK_MS	    2000 /* the other data node may have got new ones */
 #define GREETING_MS 5000
 
+/* With the tunnel, hosts connect to the endpoint. The firewall admits nobody else there. */
 static int open_network(const struct settings *settings)
 {
-	const struct sockaddr_in address = {.sin_family = AF_INET,
-					    .sin_addr = settings->context.self->address.address,
-					    .sin_port =
-						    htons(settings->context.cluster->gossip_port)};
+	const struct cluster_node *self = settings->context.self;
+	const struct sockaddr_in address = {
+		.sin_family = AF_INET,
+		.sin_addr.s_addr =
+			self->endpoint.s_addr ? INADDR_ANY : self->address.address.s_addr,
+		.sin_port = htons(settings->context.cluster->gossip_port)};
 	const int on = 1;
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
