@@ -7,6 +7,7 @@ from nodes import longer_timers, of_role, own_machines, wait_for
 from test_sites import apply, says
 from visitors import Visitors
 
+CACHE_MIB = 256
 NUMBER = "PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION"
 PAGES = {
     "version.php": f"<?php echo {NUMBER}, extension_loaded('intl') ? '' : ' without extensions';",
@@ -21,9 +22,17 @@ def pinned_mib(cluster):
     return sum(map(int, re.findall(r"(?m)^(?:Unevictable|Shmem): +(\d+)", cluster.read("php1", "/proc/meminfo")))) >> 10
 
 
+def parts_on_disk_mib(cluster):
+    mounts = cluster.mounts("php1")
+    cache = next(path for path, (device, _, _) in mounts.items() if device.startswith("/dev/vd"))
+    loops = {device.replace("/dev", "/sys/block") for device, _, _ in mounts.values() if device.startswith("/dev/loop")}
+    return sum(int(cluster.read("php1", f"{loop}/size")) for loop in loops if cache in cluster.read("php1", f"{loop}/loop/backing_file")) / 2048
+
+
 def wait_placed(cluster, status):
     for node in of_role("php"):
         wait_for(f"{node}: {status}", lambda node=node: status in cluster.do(node, "status", "php-versions"))
+    assert 0 < parts_on_disk_mib(cluster) < CACHE_MIB / 2
 
 
 def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
@@ -32,7 +41,7 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         cluster.state.make()
         for node in of_role("php"):  # the demo's own cache disks have no room for a version
             with open(f"{cluster.state.disks}/{node}-cache.raw", "wb") as disk:
-                disk.truncate(256 << 20)
+                disk.truncate(CACHE_MIB << 20)
         cluster.up()
         cluster.wait_home()
         assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]

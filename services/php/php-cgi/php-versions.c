@@ -52,15 +52,15 @@ static bool is_disk(dev_t device)
 	return major(device) != 0;
 }
 
-/* At least half of the disk stays for the NFS cache. Other parts have `taken` bytes of it. */
-static bool has_room(const char *directory, off_t bytes, off_t taken)
+/* At least half of the disk stays for the NFS cache. `total` includes the `added` bytes. */
+static bool has_room(const char *directory, off_t added, off_t total)
 {
 	struct statvfs disk;
 	struct stat st;
 
 	return stat(directory, &st) == 0 && is_disk(st.st_dev) && statvfs(directory, &disk) == 0 &&
-	       disk.f_bavail * disk.f_frsize > (uint64_t)bytes &&
-	       disk.f_blocks * disk.f_frsize / 2 > (uint64_t)(taken + bytes);
+	       disk.f_bavail * disk.f_frsize >= (uint64_t)added &&
+	       disk.f_blocks * disk.f_frsize / 2 > (uint64_t)total;
 }
 
 static int change_backing_file(int loop, int file, off_t bytes)
@@ -84,7 +84,9 @@ static enum location move(int loop, const char *directory, enum location wanted,
 	if (bytes < 0 || ioctl(loop, LOOP_GET_STATUS64, &backing) < 0)
 		return FAILED;
 	const enum location found = is_disk(backing.lo_device) ? ON_DISK : IN_MEMORY;
-	if (found == wanted || (wanted == ON_DISK && !has_room(directory, bytes, taken)))
+	if (wanted == ON_DISK && !has_room(directory, found == ON_DISK ? 0 : bytes, taken + bytes))
+		wanted = IN_MEMORY;
+	if (found == wanted)
 		return found;
 	const int file = open(wanted == ON_DISK ? directory : IMAGE_PART_FILES,
 			      O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
