@@ -119,7 +119,7 @@ def test_a_host_joins_from_outside_the_tunnel_and_gets_new_settings(hosting, tmp
         try:
             hosting.wait_whole()
             hosting.do("apply", "-", "--yes", input=f"sites-may-reach = 192.0.2.7\n{hosting.do('config').stdout}")
-            wait_for("the settings", lambda: "192.0.2.7" in run(hosting.cloud.program, "config", f"--config={tmp_path}/etc") or time.sleep(2))
+            assert "192.0.2.7" in run("nsenter", "--mount", "--target", host.pid, hosting.cloud.program, "config")
             with pytest.raises(TimeoutError):
                 socket.create_connection((hosting.servers["data1"].address, 7946), 10, (address_of(1), 0))
             hosting.wait_whole()
