@@ -116,9 +116,10 @@ class Host:
             self.write({NAME + ".conf": "node.conf"}.get(name, name), text.replace(cluster_network + ".", self.network + "."), mode)
         self.write("profiles/host.profile", f"role = host\nshutdown-timeout = 90s\nservices = log gossip {spare.service}\n")
         self.write(f"vm/{spare.name}", spare.file(accel))
-        for name in ("node/log", "node/gossip", f"vm/spare-{spare.role}@") if os.geteuid() else ():
+        for name in ("node/log", "node/gossip", f"vm/spare-{spare.role}@") if os.geteuid() else ("node/gossip",):
             with open(os.path.join(top, "services/node", name + ".service"), encoding="utf-8") as file:
-                self.write(f"services/{os.path.basename(name)}.service", NEEDS_ROOT.sub("", file.read()))
+                text = file.read().replace("%{gossip-address}", f"{self.network}.{LAST}")  # the switch has this port at the other addresses
+            self.write(f"services/{os.path.basename(name)}.service", NEEDS_ROOT.sub("", text) if os.geteuid() else text)
 
     def start(self):
         os.makedirs(os.path.dirname(self.run), exist_ok=True)
