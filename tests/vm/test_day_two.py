@@ -85,9 +85,8 @@ def hosting(tmp_path_factory):
 def test_wordpress_gets_a_post_with_a_picture(hosting):
     folder = hosting.cloud.folder
     hosting.create()
-    keys = ("root = /wordpress\nrewrite = front-controller\nbalance = sticky\nphp = max_execution_time=600\nquota = 80M\n"
-            f"ssh-key = {(folder / 'key.pub').read_text()}")
-    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout + keys)
+    keys = f"names = {WEB}\nroot = /wordpress\nphp = max_execution_time=600\nssh-key = {(folder / 'key.pub').read_text()}"
+    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout.replace("quota = 5G", "quota = 80M") + keys)
     run("tar", "-cf", folder / "site.tar", *(f"--exclude={pattern}" for pattern in UNUSED), "-C", hosting.wordpress.folder, ".")
     hosting.do("fill", SITE, "site.tar")
     hosting.wait_whole()
@@ -118,8 +117,7 @@ def test_a_backup_continues_when_its_node_dies_and_a_person_is_told_once(hosting
         (hosting.cloud.folder / "down.html").write_text(page())
         wait_for("the backup", lambda: query("supervisor_site_backup_timestamp_seconds > 0") or time.sleep(2), BOOT_S)
         names = set(re.findall(r'\{"(\w+)", "(?:gauge|counter)"', pathlib.Path(TOP, "services/operation/monitor/catalog.c").read_text()))
-        names -= {"alarm", "sites_awake"}  # no site of this cluster can rest
-        assert [name for name in names if not query(f"supervisor_{name}")] == []
+        assert [name for name in names - {"alarm"} if not query(f"supervisor_{name}")] == []
     hosting.servers[active].start()
     hosting.wait_whole()
     wait_for("the second mail", lambda: len(hosting.mail) > 1)
