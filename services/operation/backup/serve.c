@@ -206,9 +206,12 @@ int backup_worker(int argc, char **argv)
 	worker_ready();
 	repository_announce(s.context.cluster, s.context.self);
 	for (;;) {
-		struct pollfd wait[] = {{signals, POLLIN, 0},
-					{s.commands < COMMANDS_MAX ? STDIN_FILENO : -1, POLLIN, 0}};
-		poll(wait, 2,
+		struct pollfd wait[2 + COMMANDS_MAX] = {
+			{signals, POLLIN, 0},
+			{s.commands < COMMANDS_MAX ? STDIN_FILENO : -1, POLLIN, 0}};
+		for (size_t i = 0; i < s.commands; i++)
+			wait[2 + i].fd = s.command[i].client; /* only for POLLHUP */
+		poll(wait, 2 + s.commands,
 		     s.commands || schedule_running(&s.schedule) || s.recovery ? BUSY_LOOK_MS
 									       : LOOK_MS);
 		const enum worker_order order = worker_order(signals);
@@ -216,11 +219,11 @@ int backup_worker(int argc, char **argv)
 			return 0;
 		if (order == WORKER_RELOAD)
 			reload(&s);
+		collect_commands(&s, false);
 		const bool was_active = s.active;
 		s.active = should_be_active(&s);
 		if (was_active && !s.active)
 			stand_by(&s);
-		collect_commands(&s, false);
 		if (s.active)
 			work(&s);
 		if (wait[1].revents)
