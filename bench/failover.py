@@ -522,6 +522,8 @@ class Parts(threading.Thread):
     def __init__(self, machine):
         super().__init__(daemon=True)
         self.machine, self.seen, self.over = machine, {}, threading.Event()
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(machine.log())  # of its last boot
 
     def run(self):
         old = self.machine.process.pid()
