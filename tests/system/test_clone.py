@@ -39,8 +39,10 @@ def access(h, site):
 
 
 def clone(h, source, name):
-    h.put(source, {"index.php": "<?php echo 'up';"})
+    """The command once ended before the web node knew the clone, and the first site got its requests."""
+    h.put(source, {"index.php": "<?php echo 'up';", "name.txt": name})
     said = h.run("site", "clone", source, name, "--yes")
+    assert h.get(name, "/name.txt") == (200, name)
     h.serves("up", name)
     return said
 

@@ -75,7 +75,8 @@ static bool still_refuses(const struct report *report, const char *site, time_t 
 {
 	(void)since;
 	return report_has(report, "suspended ", site) ||
-	       report_has(report, "https: suspended ", site);
+	       report_has(report, "https: suspended ", site) ||
+	       report_has(report, "https: ", "reloading");
 }
 
 /* NULL: there is none. */

@@ -368,6 +368,13 @@ static void publish_suspended(const struct cluster *cluster)
 	metrics_publish();
 }
 
+/* Until then the web server may refuse a resumed site, or not know a new one. */
+static void publish_reloading(void)
+{
+	fputs("# reloading\n", metrics_begin());
+	metrics_publish();
+}
+
 /* nginx needs a file for each site. `before` NULL: nothing is known yet. */
 static void take_sites(struct https *https, const struct cluster *before)
 {
@@ -411,6 +418,8 @@ static void follow(struct https *https, bool changed, int signals)
 		changed |= copy_all(https) && make_default(https) == 0 &&
 			   !web_settings(https->context.cluster)->front;
 		changed |= has_new_conf(https, order == WORKER_RELOAD);
+		if (changed)
+			publish_reloading();
 		changed = changed && !tell_web_server(https);
 		if (!changed)
 			publish_suspended(https->context.cluster);
