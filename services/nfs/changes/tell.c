@@ -114,9 +114,9 @@ static void find(struct teller *t, const struct file_handle *handle)
 	strcpy(t->path, path + top + 1);
 }
 
-static void take(struct teller *t, const struct fanotify_event_metadata *event)
+static void take(struct teller *t, const struct fanotify_event_metadata *event, const char *start)
 {
-	const char *const start = (const char *)event, *const end = start + event->event_len;
+	const char *const end = start + event->event_len;
 	const char *at = start + event->metadata_len;
 
 	while (at + sizeof(struct fanotify_event_info_fid) < end) {
@@ -150,23 +150,26 @@ static void report_gap(struct teller *t)
 static bool read_events(struct teller *t)
 {
 	static _Alignas(struct fanotify_event_metadata) char buffer[EVENTS_BYTES];
-	ssize_t left = read(t->events, buffer, sizeof(buffer));
+	const ssize_t bytes = read(t->events, buffer, sizeof(buffer));
 
-	if (left < 0 && errno != EAGAIN && errno != EINTR)
+	if (bytes < 0 && errno != EAGAIN && errno != EINTR)
 		fatal("read what changes");
-	if (left <= 0)
+	if (bytes <= 0)
 		return false;
-	const bool much = left > EVENTS_BYTES / 2;
-	const struct fanotify_event_metadata *event = (const void *)buffer;
-	for (; FAN_EVENT_OK(event, left); event = FAN_EVENT_NEXT(event, left)) {
-		if (event->vers != FANOTIFY_METADATA_VERSION)
-			fatalx("the kernel tells of changes in form %u, expected %u", event->vers,
+	struct fanotify_event_metadata event;
+	for (size_t at = 0; at + sizeof(event) <= (size_t)bytes; at += event.event_len) {
+		memcpy(&event, buffer + at,
+		       sizeof(event)); /* the kernel aligns it to 4 bytes only */
+		if (event.vers != FANOTIFY_METADATA_VERSION)
+			fatalx("the kernel tells of changes in form %u, expected %u", event.vers,
 			       FANOTIFY_METADATA_VERSION);
-		if (event->mask & FAN_Q_OVERFLOW)
+		if (event.event_len < sizeof(event) || event.event_len > (size_t)bytes - at)
+			break;
+		if (event.mask & FAN_Q_OVERFLOW)
 			report_gap(t);
-		take(t, event);
+		take(t, &event, buffer + at);
 	}
-	return much;
+	return bytes > EVENTS_BYTES / 2;
 }
 
 static void watch(struct teller *t)
