@@ -6,7 +6,6 @@ import json
 import os
 import pathlib
 import re
-import ssl
 import statistics
 import subprocess
 import sys
@@ -189,7 +188,8 @@ def test_the_backup_is_restored_on_trial(hosting):
 
 def test_all_disks_are_lost_and_the_repository_and_its_password_bring_the_cluster_back(hosting):
     def keys():
-        return ssl.get_server_certificate((WEB, 443)), host_key(WEB, 22), hosting.do("database", "access", SITE).stdout
+        shown = run("openssl", "s_client", "-connect", f"{WEB}:443", "-servername", SITE, input="")
+        return run("openssl", "x509", input=shown), host_key(WEB, 22), hosting.do("database", "access", SITE).stdout
 
     before = keys()
     for server in hosting.servers.values():
