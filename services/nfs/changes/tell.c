@@ -158,8 +158,8 @@ static bool read_events(struct teller *t)
 		return false;
 	struct fanotify_event_metadata event;
 	for (size_t at = 0; at + sizeof(event) <= (size_t)bytes; at += event.event_len) {
-		memcpy(&event, buffer + at,
-		       sizeof(event)); /* the kernel aligns it to 4 bytes only */
+		/* The kernel aligns an event to 4 bytes only. */
+		memcpy(&event, buffer + at, sizeof(event));
 		if (event.vers != FANOTIFY_METADATA_VERSION)
 			fatalx("the kernel tells of changes in form %u, expected %u", event.vers,
 			       FANOTIFY_METADATA_VERSION);
