@@ -20,6 +20,7 @@ def test_an_image_is_baked_without_a_checkout(tmp_path):
         return done.stdout + done.stderr
 
     assert run("demo", "help").startswith("usage: supervisor demo ")
+    assert {"log", "gossip", "spare-web@"} <= {path.stem for path in tmp_path.glob("root/usr/lib/supervisor/services/node/*/*")}, "for --cold-spare"
     assert "usage: supervisor image" in run("image", "--help")
     run("image", "--profile=web", "--out", "web")
     assert {"vmlinuz", "initrd", "cmdline", "manifest"} <= set(os.listdir(tmp_path / "web"))
