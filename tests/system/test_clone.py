@@ -39,7 +39,7 @@ def access(h, site):
 
 
 def clone(h, source, name):
-    """The command once ended before the web node knew the clone, and the first site got its requests."""
+    """The web node must know the clone when the command ends. Otherwise the first site gets its requests."""
     h.put(source, {"index.php": "<?php echo 'up';", "name.txt": name})
     said = h.run("site", "clone", source, name, "--yes")
     assert h.get(name, "/name.txt") == (200, name)
