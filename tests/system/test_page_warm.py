@@ -19,6 +19,7 @@ def node():
     front = Front(sites(a="", b="page-cache = 1h").replace("127.0.0.1/", "127.0.0.6/").replace("127.0.0.2/", "127.0.0.1/") + WEB2)
     front.change("php-cgi/php-cgi@", "%{addresses.web}", "127.0.0.1")
     front.change("wake/wake", "%{addresses.web}", "127.0.0.1")
+    front.change("page-cache/page-warm", "127.0.0.5", "%{addresses.web}")  # as shipped
     with front:
         front.file("b.example", "page.php", PAGE)
         yield front
