@@ -149,6 +149,8 @@ def test_a_site_whose_pages_cannot_be_counted_stores_none(node):
     def fetch():
         return node.ask(next(paths), "c.example").getheader("X-Page-Cache")
 
+    node.in_run("page-cache-purge/c.example").touch()
+    wait_for("another alarm, which once hid this one", lambda: "web1 confirms no purge" in node.supervised.ctl("why").stdout)
     assert fetch() == "miss"
     page.with_name("new").write_bytes(bytes(100000))
     page.with_name("new").chmod(0)

@@ -202,6 +202,17 @@ def test_a_purge_reaches_a_web_node_that_was_away(node):
     wait_for("the alarm's end", lambda: "no purge" not in node.supervised.ctl("why").stdout)
 
 
+def test_a_page_that_nginx_stores_just_after_its_purge_is_removed(node):
+    """The service had passed it on before the purge, and it then stayed for its whole life. The test plays a late nginx."""
+    path = page()
+    before = cached(node, path).body
+    file, = (file for file in node.in_run("page-cache/b.example").iterdir() if before in file.read_bytes())
+    late = file.rename(node.in_run("page-cache/late"))
+    node.supervised.ctl("cache", "purge", "b.example")
+    late.rename(file)
+    wait_for("a new page", lambda: node.ask(path).body != before)
+
+
 def test_the_alarm_about_a_web_node_ends_when_it_is_removed(node):
     node.ask(page("X-Page-Cache: purge"))
     wait_for("the alarm", lambda: "web2 confirms no purge" in node.supervised.ctl("why").stdout)

@@ -188,9 +188,9 @@ static void send_response(struct fetch *f, const char *reason)
 			reason);
 	else
 		fprintf(to,
-			"X-Page-Cache: miss\r\nCache-Control: max-age=%u, "
+			"X-Page-Cache: miss" PAGES_GENERATION "%u, max-age=%u, "
 			"stale-while-revalidate=%u\r\n\r\n",
-			f->life_s, MAX(f->life_s, GRACE_MIN_S));
+			f->generation, f->life_s, MAX(f->life_s, GRACE_MIN_S));
 	buffer_end(&head);
 	if (!socket_send_all(f->request.fd, head.text, head.size) ||
 	    !socket_send_all(f->request.fd, m->body, body_bytes(m)))

@@ -24,6 +24,7 @@ struct watch {
 };
 
 static const char *pages;
+static held_stored *stored;
 static int changes;
 static void *watches;
 static uint64_t total_bytes[32768]; /* by the site's port */
@@ -82,8 +83,18 @@ static int add_page(void *directory, int fd, const char *name, int depth)
 	return 0;
 }
 
-int held_open(const char *directory)
+static void add_new_page(struct watch *directory, const char *name)
 {
+	char path[PATH_MAX];
+
+	add_page(directory, -1, name, 0);
+	snprintf(path, sizeof(path), "%s/%s/%s", pages, directory->site, name);
+	stored(path, directory->port);
+}
+
+int held_open(const char *directory, held_stored *on_stored)
+{
+	stored = on_stored;
 	pages = directory;
 	changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (changes < 0)
@@ -132,7 +143,7 @@ void held_update(const struct cluster *cluster)
 			if (event->mask & IN_Q_OVERFLOW)
 				recount(cluster);
 			else if (watch && event->mask & IN_MOVED_TO)
-				add_page(watch, -1, event->name, 0);
+				add_new_page(watch, event->name);
 			else if (watch)
 				forget(watch);
 			at += sizeof(*event) + event->len;

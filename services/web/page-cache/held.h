@@ -11,8 +11,11 @@
 
 #define HELD_MIN_BYTES 65536 /* a smaller page fits into its request's budget (nginx/budget.h) */
 
+/* nginx has stored a page, of any size, for the site with this port. */
+typedef void held_stored(const char *path, uint16_t port);
+
 /* Returns a descriptor to poll. Keeps the text. Exits on failure. */
-int held_open(const char *directory);
+int held_open(const char *directory, held_stored *on_stored);
 /* After the cluster file was read. */
 void held_watch(const struct cluster *cluster);
 /* When the descriptor is readable. */

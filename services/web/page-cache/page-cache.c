@@ -55,7 +55,7 @@ struct service {
 	struct in_addr server;
 	uint16_t port;
 	int requests, held;
-	char alarm[200];
+	struct buffer alarm;
 	uint64_t purges, last_purge[32768]; /* by the site's port */
 	uint64_t drained_ms[32768];	    /* when the bucket of guesses is empty; likewise */
 	uint64_t retry_ms;		    /* of the guesses that wait; 0: none does */
@@ -135,32 +135,36 @@ static bool tell_peers(struct service *s)
 	return behind;
 }
 
+static FILE *next_cause(FILE *alarm)
+{
+	fputs(ftell(alarm) == 0 ? "page-cache: " : "; ", alarm);
+	return alarm;
+}
+
 static void set_alarm(struct service *s)
 {
-	char text[sizeof(s->alarm)] = "";
+	const struct cluster *cluster = s->context.cluster;
+	FILE *to = buffer_begin(&s->alarm);
 
-	if (pages_crowded_ms() && loop_now_ms() < pages_crowded_ms() + ALARM_MS)
-		snprintf(text, sizeof(text),
-			 "page-cache: too many pages are slow, so others were not cached or "
-			 "renewed; see `supervisor top`");
-	for (size_t i = 0; i < s->context.cluster->share_count; i++) {
-		const struct cluster_share *site = &s->context.cluster->share[i];
-		if (!held_is_known(site) && cache_is_on(site))
-			snprintf(
-				text, sizeof(text),
-				"page-cache: the pages of %s cannot be counted, so none is stored; "
-				"see `log page-cache`, then `restart page-cache`",
-				site->name);
-	}
-	for (size_t i = 0; i < s->context.cluster->node_count; i++)
+	for (size_t i = 0; i < cluster->node_count; i++)
 		if (s->peer[i].ignored >= ALARM_TRIES)
-			snprintf(text, sizeof(text),
-				 "page-cache: %s confirms no purge on TCP port %d, and may serve "
-				 "old pages",
-				 s->context.cluster->node[i].name, PURGE_PORT);
-	if (strcmp(text, s->alarm) != 0)
-		worker_alarm(text, false);
-	memcpy(s->alarm, text, sizeof(text));
+			fprintf(next_cause(to),
+				"%s confirms no purge on TCP port %d, and may serve old pages",
+				cluster->node[i].name, PURGE_PORT);
+	if (pages_crowded_ms() && loop_now_ms() < pages_crowded_ms() + ALARM_MS)
+		fputs("too many pages are slow, so others were not cached or renewed; see "
+		      "`supervisor top`",
+		      next_cause(to));
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (!held_is_known(&cluster->share[i]) && cache_is_on(&cluster->share[i])) {
+			fprintf(next_cause(to),
+				"the pages of %s cannot be counted, so none is stored; "
+				"see `log page-cache`, then `restart page-cache`",
+				cluster->share[i].name);
+			break;
+		}
+	if (buffer_end(&s->alarm))
+		worker_alarm(s->alarm.text, false);
 }
 
 static void note_result(struct peer *peer, int status)
@@ -216,7 +220,7 @@ static void run(struct service *s, int signals, int changes)
 					{s->held, POLLIN, 0}};
 		const bool behind = tell_peers(s);
 		set_alarm(s);
-		poll(wait, 5, behind || s->retry_ms || s->alarm[0] ? RETRY_MS : -1);
+		poll(wait, 5, behind || s->retry_ms || s->alarm.size ? RETRY_MS : -1);
 		reap(s);
 		order = wait[0].revents ? worker_order(signals) : WORKER_NO_ORDER;
 		if (order == WORKER_RELOAD && worker_reload(&s->context)) {
@@ -256,7 +260,7 @@ int page_cache_worker(int argc, char **argv)
 	worker_load(&s.context);
 	pages_open(argv[1]);
 	pages_purge_unused(s.context.cluster);
-	s.held = held_open(argv[1]);
+	s.held = held_open(argv[1], pages_remove_if_purged);
 	held_watch(s.context.cluster);
 	tree_walk(s.requests, 0, &s, take_request);
 	worker_hear_ends();

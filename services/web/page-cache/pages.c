@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -14,6 +15,7 @@
 #include "services/web/page-cache/held.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/small_file.h"
 #include "src/base/tree.h"
 
 #define NOTES	     16384
@@ -24,6 +26,7 @@
 #define SITE_DIVISOR 4 /* a site gets this part of the free places, so slow sites leave some */
 #define MEASURE_MS   1000
 #define PAGE_BYTES   4096
+#define HEAD_BYTES   65536	  /* proxy_buffer_size */
 #define ORPHAN_S     (13L * 3600) /* nginx may forget a file that it was told not to use */
 
 static struct shared {
@@ -77,6 +80,17 @@ void pages_purge(const struct cluster_share *site)
 	shared->usage[site->port].generation++;
 	shared->usage[site->port].measured_ms = 0;
 	for_each_page(site->name, remove_page, NULL);
+}
+
+void pages_remove_if_purged(const char *path, uint16_t port)
+{
+	static char head[HEAD_BYTES];
+	const ssize_t n = small_file_read(AT_FDCWD, path, head, sizeof(head));
+	const size_t length = strlen(PAGES_GENERATION);
+	const char *found = memmem(head, (size_t)MAX(n, 0), PAGES_GENERATION, length);
+
+	if (found && strtoul(found + length, NULL, 10) != shared->usage[port].generation)
+		unlink(path);
 }
 
 static int purge_if_unused(void *cluster, int fd, const char *name, int depth)

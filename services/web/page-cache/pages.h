@@ -4,11 +4,16 @@
 
 #include "src/site/site.h"
 
+/* Begins a header of each stored page. pages_generation() follows, as it was before the fetch. */
+#define PAGES_GENERATION "\r\nCache-Control: generation="
+
 enum note { NOTE_NONE, NOTE_PASS, NOTE_PUBLIC, NOTE_SLOW /* and public */ };
 
 /* Before the first fork(2). Exits on failure. */
 void pages_open(const char *directory);
 void pages_purge(const struct cluster_share *site);
+/* A purge misses a page that is on its way to nginx. */
+void pages_remove_if_purged(const char *path, uint16_t port);
 /* Empties the directories of sites that have no cache any more. */
 void pages_purge_unused(const struct cluster *cluster);
 /* Changes with each purge. */
