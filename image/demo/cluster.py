@@ -153,8 +153,8 @@ class Cluster:
             disks["cache"] = (self._disk(name, "cache"), False)
         kind = host.Spare if self.cold_spare and name == SPARE else Machine
         machine = kind(self.state, name, role, number, self.image(role), disks)
-        if role == "data" and self.database:
-            machine.memory_mib += 64  # for the server's program, and its tables
+        if role == "data" and (self.database or self.app):  # an application's file can ask for a database too
+            machine.memory_mib += 128  # for the server's program, and its tables
         if role == "php" and (self.app or LARGE_PHP):
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
