@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -42,3 +43,14 @@ def test_a_site_of_a_new_cluster_reaches_only_the_private_addresses_that_it_need
             stack.enter_context(socket.create_server((address, port)))
         assert all(connects(0, *target) for target in targets)
         assert {target for target in targets if connects(1001, *target)} == (needed if is_new else targets)
+
+
+def test_a_site_does_not_reach_the_settings_port_of_an_endpoint(client):  # noqa: F811
+    """That port is open to hosts, and behind a host's NAT a site has its address."""
+    text = planned(client, EXAMPLE)
+    endpoint = re.search(r"endpoint = ([\d.]+)", text)[1]
+    with inside_php_node(text):
+        subprocess.run(["ip", "address", "replace", endpoint, "dev", "lo"], check=True)
+        with socket.create_server((endpoint, 7946)), socket.create_server((endpoint, 80)):
+            assert connects(0, endpoint, 7946) and connects(1001, endpoint, 80)
+            assert not connects(1001, endpoint, 7946)
