@@ -5,6 +5,7 @@ import concurrent.futures
 import http.client
 import os
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -75,6 +76,13 @@ class Visitor(threading.Thread):
             self.over.wait(0.3)
 
 
+def run_briefly(client):
+    """On a slow host, the upload would end while the test looks at it."""
+    client.send_signal(signal.SIGCONT)
+    time.sleep(2)
+    client.send_signal(signal.SIGSTOP)
+
+
 def goes_on(cluster, owner, name, slowly, again, whose_death, measured):
     """An upload, the death of a machine on its way, and the same command once more."""
     content = os.urandom(SIZE)
@@ -85,9 +93,12 @@ def goes_on(cluster, owner, name, slowly, again, whose_death, measured):
     with subprocess.Popen(slowly, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
         client.stdin.write(f"put {owner.place}/{name}\n")
         client.stdin.flush()
-        wait_for("some of it", lambda: owner.arrived() > 1_000_000)
-        dead = whose_death()
-        cluster.demo("kill", dead)
+        try:
+            wait_for("some of it", lambda: run_briefly(client) or owner.arrived() > 1_000_000)
+            dead = wait_for("its node", whose_death)
+            cluster.demo("kill", dead)
+        finally:
+            client.send_signal(signal.SIGCONT)
         begun = time.monotonic()
         _, said = client.communicate(timeout=300)
         assert client.returncode != 0, said
@@ -107,7 +118,9 @@ def goes_on(cluster, owner, name, slowly, again, whose_death, measured):
 
 
 def php_node(cluster):
-    return next(node for node in ("php1", "php2") if cluster.service(node, f"transfer@{SITE}")["state"] == "ready")
+    """The only one with an open connection to port 22. Earlier ones may have gone to the other."""
+    found = [node for node in ("php1", "php2") if re.search(r":0016 \S+ 01 ", cluster.read(node, "/proc/net/tcp"))]
+    return len(found) == 1 and found[0]
 
 
 def web_node(cluster):
