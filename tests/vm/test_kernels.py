@@ -16,6 +16,7 @@ from baking import BakeError, ocfs2  # noqa: E402
 from baking.archive import Archive, is_older  # noqa: E402
 
 CACHE = pathlib.Path(os.environ.get("CACHE", TOP / ".cache"))
+OLDER = types.SimpleNamespace(older_kernel=True)
 
 
 @pytest.fixture
@@ -44,14 +45,14 @@ def archive(monkeypatch):
 @pytest.mark.parametrize("fits, chosen", [(["6.1.3-1", "6.1.2-1"], "6.1.3-1"), (["6.1.2-1", "6.1.1-1"], "6.1.2-1"), (["6.1.1-1"], "6.1.1-1")])
 def test_the_newest_kernel_that_the_fix_fits_is_taken(archive, fits, chosen):
     archive.fits = fits
-    assert bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, None)[1]["Version"] == chosen
-    assert archive.modules == {name: f"{name}-{chosen}.ko" for name in ("ocfs2", "nfsd", "dlm", "drbd")}
+    assert bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)[1]["Version"] == chosen
+    assert archive.modules == {name: f"{name}-{chosen}.ko" for name in ("ocfs2", "jbd2", "nfsd", "dlm", "drbd")}
     assert [line for line in archive.said if "cannot be built" in line and "Hunk #6 FAILED" in line] == archive.said[::2]
 
 
 def test_if_it_fits_none_that_is_said(archive):
     with pytest.raises(BakeError, match="no kernel of the archive, from 6.1.3-1 down"):
-        bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, None)
+        bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)
 
 
 @pytest.mark.skipif("SOAK" not in os.environ, reason="fetches 140 MB for each kernel: ./build.sh test soak")
