@@ -50,6 +50,12 @@ def test_the_newest_kernel_that_the_fix_fits_is_taken(archive, fits, chosen):
     assert [line for line in archive.said if "cannot be built" in line and "Hunk #6 FAILED" in line] == archive.said[::2]
 
 
+def test_an_older_kernel_is_not_taken_unasked(archive):
+    archive.fits = ["6.1.2-1"]
+    with pytest.raises(BakeError, match="--older-kernel takes"):
+        bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, types.SimpleNamespace(older_kernel=False))
+
+
 def test_if_it_fits_none_that_is_said(archive):
     with pytest.raises(BakeError, match="no kernel of the archive, from 6.1.3-1 down"):
         bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)
