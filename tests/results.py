@@ -58,13 +58,17 @@ class Tree:
             new = {path for name in new for path in self.imports(name)} - found
         return found
 
+    def pages_of(self, code):
+        """The pages of the manual that it names in full, or all if it puts a name together."""
+        named = {page.decode() for name in code for page in re.findall(rb'"(docs(?:/[^"]*)?|[^"]*\.md)"', self.content[name])}
+        return named if named <= self.matching("docs/") else self.matching(MANUAL)
+
     def inputs(self, stage, file):
         if file == WHOLE:
             return self.matching(rf"(?!{MANUAL})({INPUTS[stage]})" if stage in INPUTS else "")
         code = self.code_of(file)
-        reads_manual = any(re.search(rb'"docs[/"]|\.md"', self.content[name]) for name in code)
         data = rf"(?!{MANUAL})tests/(helpers/|(system|vm|chaos)/(?![^/]*\.py$))"
-        return code | self.matching(f"(?!{NO_PRODUCT})|{data}") | (self.matching(MANUAL) if reads_manual else set())
+        return code | self.matching(f"(?!{NO_PRODUCT})|{data}") | self.pages_of(code)
 
     def key(self, stage, file):
         return hashlib.sha256(repr((self.settings, [(name, self.digest[name]) for name in sorted(self.inputs(stage, file))])).encode()).hexdigest()

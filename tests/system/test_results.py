@@ -50,13 +50,21 @@ def project(tmp_path):
 def test_a_change_makes_stale_only_what_depends_on_it(project, monkeypatch):
     assert project.run("-n", "2") == "green green green"
     for name, expected in {"tests/system/deep.py": "stale green green", B: "green stale green", "docs/README.md": "green green stale",
-                           "src/README.md": "green green stale", "src/main.c": "stale stale stale",
+                           "src/README.md": "green green green", "src/main.c": "stale stale stale",
                            "tests/vm/site/a.php": "stale stale stale"}.items():
         project.append(name, "\n")
         assert project.states() == expected, name
         (project.top / name).write_text(FILES[name])
     monkeypatch.setenv("DEMO_SOMETHING", "2")
     assert project.states() == "stale stale stale"
+
+
+@pytest.mark.parametrize("words", ['"docs"', '"docs/" + name', 'f"docs/{name}"', '"README.md"', '"*.md"'])
+def test_a_test_that_may_read_any_page_depends_on_all(project, words):
+    project.append(B, f"def page(name): return {words}\n")
+    assert project.run() == "green green green"
+    project.append("src/README.md", "\n")
+    assert project.states() == "green stale green"
 
 
 def test_a_run_that_dies_keeps_the_results_of_whole_files(project):
