@@ -374,7 +374,7 @@ def test_an_operator_who_has_lost_all_keys_gets_in_again(hosting):
     shutil.rmtree(cloud.folder / "supervisor")
     cloud.use_key("hosting", key)
     with open(cloud.folder / "supervisor/clusters/hosting/ssh_config", "a", encoding="ascii") as file:
-        file.write(f"Host {address_of('*')}\nIdentityFile {stock_debian() / 'key'}\n")
+        file.write(f"Match user root\nIdentityFile {stock_debian() / 'key'}\n")  # for the provider's systems, not for the nodes
     cloud.environment["HOME"] = str(cloud.folder / "home")
     assert "permission denied" in hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes", code=255).stderr
     with server.in_rescue_system():
