@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import nodes  # noqa: E402
 
 BLOG = "wordpress.example"
+PATIENCE_S = 900
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
@@ -40,7 +41,7 @@ def https_port(cluster: nodes.Cluster) -> int:
 @contextlib.contextmanager
 def connected(port: int, site: str) -> Iterator[http.client.HTTPConnection]:
     """By HTTPS, with a full handshake."""
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=900)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)) as connection:
         connection.connect()
         connection.sock = TLS.wrap_socket(connection.sock, server_hostname=site)
         yield connection

@@ -14,7 +14,7 @@ import zipfile
 from collections.abc import Callable
 
 import stock_server
-from default_cluster import BLOG, get, https_port, print_table, running
+from default_cluster import BLOG, PATIENCE_S, get, https_port, print_table, running
 
 import application
 import nodes
@@ -23,7 +23,6 @@ DATA = ("data1", "data2")
 FILES, FILL_FILES, WRITERS = 200, 1000, 8
 OPERATIONS = {"new file of 6 KB": "write", "chmod": "chmod", "rename": "rename", "delete": "delete"}
 COLUMNS = ("KiB to each disk", "flushes: server", "peer", "packets at the peer", "NFS requests", "in a second")
-PATIENCE_S = 900
 # A fifth of WordPress, and what files.php needs.
 UPDATED = ("wp-admin/**/*.*", *(f"wp-includes/{name}.php" for name in "load plugin formatting functions option class-wp-error class-wp-hook".split()))
 Work = Callable[[], object]
@@ -38,20 +37,25 @@ def counters(cluster: nodes.Cluster, site: str) -> list[float]:
     return [own[6] / 2, own[15], peer[15], max(int(card[1]) + int(card[9]) for card in cards), requests]
 
 
-def site_files() -> dict[str, bytes]:
+def small_files() -> bytes:
+    """An archive with a new folder."""
     archive, folder = io.BytesIO(), secrets.token_hex(4)
     with tarfile.open(fileobj=archive, mode="w:gz") as tar:
         for number in range(FILL_FILES):
             info = tarfile.TarInfo(f"{folder}/{number // 20}/{number}.php")
             info.size = 6000
             tar.addfile(info, io.BytesIO(b"x" * info.size))
+    return archive.getvalue()
+
+
+def site_files() -> dict[str, bytes]:
     wordpress = application.share_of(application.place("wordpress"), nodes.BUILD, print).folder
     package = io.BytesIO()
     with zipfile.ZipFile(package, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as core:
         for pattern in UPDATED:
             for path in sorted(pathlib.Path(wordpress, "wordpress").glob(pattern)):
                 core.write(path, path.relative_to(f"{wordpress}/wordpress"))
-    return {"files.php": pathlib.Path(__file__).with_suffix(".php").read_bytes(), "fill.tar": archive.getvalue(), "wordpress.zip": package.getvalue()}
+    return {"files.php": pathlib.Path(__file__).with_suffix(".php").read_bytes(), "fill.tar": small_files(), "wordpress.zip": package.getvalue()}
 
 
 def measure(cluster: nodes.Cluster, site: str, page: Callable[[str], str], writers: Work, fill: Work, core_files: int) -> dict[str, list[float]]:

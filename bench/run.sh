@@ -28,6 +28,7 @@
 #   web     files, cached pages and TLS connections beside plain nginx (10 minutes; only when asked for)
 #   files   flushes, bytes and packets for each small file, beside NFS on ext4 on DRBD (20 minutes; only when
 #           asked for)
+#   locks   the DLM's messages for each small file (5 minutes; only when asked for)
 #   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
 #           300,000 files (hours; only when asked for)
 #   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
@@ -107,7 +108,7 @@ bench_sandbox() {
 	/usr/bin/python3 -B "$TOP/bench/sandbox.py" "${options[@]}"
 }
 
-with_wordpress() { # NAME
+with_demo() { # NAME
 	need_packages build bake demo switch test
 	/usr/bin/python3 -B "$TOP/bench/$1.py" "${options[@]}"
 }
@@ -133,14 +134,14 @@ main() {
 	for name in "${names[@]}"; do
 		case $name in
 		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | full) "bench_$name" ;;
-		sites | density | waking | web | files) with_wordpress "$name" ;;
-		site) with_wordpress pages ;;
+		sites | density | waking | web | files | locks) with_demo "$name" ;;
+		site) with_demo pages ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, density, waking, web, files, full, all" ;;
+		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, density, waking, web, files, locks, full, all" ;;
 		esac
 	done
 }
