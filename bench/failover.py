@@ -549,7 +549,9 @@ class Cold(Bench):
         self.machines = nodes.recipe.Cluster(self.cluster.state, nodes.BUILD, self.cluster.site, None, True, plain=self.cluster.plain).machines
 
     def up(self):
-        self.cluster.up("--cold-spare")
+        self.cluster.up("--cold-spare", "--sites", str(self.options.sites))
+        if self.options.sites:
+            self.cluster.wait_seeds(self.options.sites)
 
     def whole(self):
         node = self.holder("web")
@@ -722,6 +724,7 @@ def main():
     parser.add_argument("--resume", action="store_true", help="add to the results that are there")
     parser.add_argument("--table", action="store_true", help="measure nothing, print what is there")
     parser.add_argument("--plain", action="store_true", help="as `demo --plain`; keepalived is always so")
+    parser.add_argument("--sites", type=int, default=0, metavar="N", help="for web-cold: add small sites up to so many, 4 or more")
     parser.add_argument("--timeline", action="store_true", help="of each run, what happened on which machine when")
     parser.add_argument("--packets", action="store_true", help="of each run, what each machine sent and received")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "bench-failover"), metavar="DIR",
