@@ -734,6 +734,8 @@ def main():
     unknown = set(options.cases) - set(known)
     if unknown:
         parser.error(f"--case: found {', '.join(sorted(unknown))}, expected {', '.join(known)}")
+    if options.sites and options.sites < 4:
+        parser.error(f"--sites: found {options.sites}, expected 4 or more")
     os.makedirs(options.directory, exist_ok=True)
     results = Results(os.path.join(options.directory, "results.json"), options.resume or options.table)
     end = time.monotonic() + 60 * options.minutes
