@@ -19,7 +19,8 @@ import nodes
 SITE = "a.example"
 DLM_PORT = 21064
 # As in fs/dlm/dlm_internal.h: a header of version 3.2 with DLM_MSG, and m_type.
-MESSAGE = re.compile(rb"(?s)\x02\0\x03\0.{10}\x01\0(.)\0\0\0")
+VERSION = b"\x02\0\x03\0"
+MESSAGE = re.compile(VERSION + rb".{10}\x01\0(.)\0\0\0", re.DOTALL)
 TYPES = {"lookups": (11,), "requests and conversions": (1, 2), "all messages": range(1, 15)}
 WALK = """<?php set_time_limit(0); $count = 0;
 foreach (glob('*/*/*.php') as $path) $count += filesize($path) == 6000;
@@ -41,7 +42,10 @@ def message_types(pcap: bytes) -> collections.Counter[int]:
         if frame[12:15] == b"\x08\x00\x45" and frame[23] == 6 and DLM_PORT in struct.unpack_from("!HH", frame, 34):
             if data := frame[34 + 4 * (frame[46] >> 4):14 + int.from_bytes(frame[16:18], "big")]:
                 segments[frame[26:42]] = data  # by addresses, ports and sequence number
-    return collections.Counter(map(ord, MESSAGE.findall(b"".join(data for _, data in sorted(segments.items())))))
+    stream = b"".join(data for _, data in sorted(segments.items()))
+    if stream and VERSION not in stream:
+        raise ValueError(f"the DLM's packets start with {stream[:4].hex()}, expected version {VERSION.hex()}")
+    return collections.Counter(map(ord, MESSAGE.findall(stream)))
 
 
 def row(cluster: nodes.Cluster, files: int, work: Work) -> list[str]:

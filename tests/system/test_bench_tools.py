@@ -1,6 +1,7 @@
 """The benches' arithmetic: the manual's figures are as good as it is."""
 
 import pathlib
+import struct
 import sys
 
 import pytest
@@ -8,6 +9,7 @@ import pytest
 from supervised import SANITIZED
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+import locks  # noqa: E402
 import pages  # noqa: E402
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
@@ -19,3 +21,24 @@ pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once 
 def test_the_range_of_a_median_has_the_ranks_of_the_sign_test(count, told):
     """Each value is its own rank."""
     assert pages.median_and_range(range(count, 0, -1)) == told
+
+
+def dlm_message(kind, version=0x30002):
+    return struct.pack("<IIIHBxI68x", version, 7, 1, 88, 1, kind)
+
+
+def captured(sequence, data, port=locks.DLM_PORT):
+    frame = struct.pack("!12xHBxH5xB10xHHI4xB7x", 0x800, 0x45, 40 + len(data), 6, 40000, port, sequence, 0x50) + data
+    frame = frame.ljust(60, b"\0")
+    return struct.pack("=8xII", len(frame), len(frame)) + frame
+
+
+def test_each_message_of_the_dlm_counts_once_however_tcp_has_sent_it():
+    sent = dlm_message(11) + dlm_message(1) + dlm_message(11)
+    packets = [captured(0, sent[:90]), captured(92, sent[92:]), captured(90, sent[90:92]), captured(92, sent[92:]), captured(0, sent, port=2049)]
+    assert locks.message_types(bytes(24) + b"".join(packets)) == {11: 2, 1: 1}
+
+
+def test_another_version_of_the_dlm_is_an_error_and_not_a_row_of_zeros():
+    with pytest.raises(ValueError, match="start with 03000300"):
+        locks.message_types(bytes(24) + captured(0, dlm_message(11, version=0x30003)))
