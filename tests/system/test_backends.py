@@ -3,11 +3,13 @@ loopback addresses, a listening socket of the test in the place of each php node
 
 import contextlib
 import ctypes
+import errno
 import json
 import os
 import pathlib
 import random
 import re
+import select
 import signal
 import socket
 import struct
@@ -191,6 +193,21 @@ def test_a_node_that_is_not_ready_is_not_asked_but_finishes(site):
     site.until("php1", "php1", "held")
     site.fit("php2")
     site.until("php1", "php2", "held")
+
+
+def test_a_half_open_connection_is_ended_only_when_its_node_is_silent(site):
+    """A drain once ended one, just after lighttpd had sent its request: a 503 during an upgrade."""
+    site.silence("php2")
+    with socket.socket() as connection:
+        connection.setblocking(False)
+        assert connection.connect_ex((site.address("php2"), site.port)) == errno.EINPROGRESS
+        for fit, asked in (False, "asks php1"), (True, "asks php1 php2"), (False, "asks php1"):
+            site.fit("php2", fit)
+            wait_for(asked, lambda: site.running["web1"].status("backends")["why"] == asked)
+        assert not select.select([], [connection], [], 0)[1]
+        site.die("php2")
+        wait_for("its end", lambda: "that it had not answered yet" in site.running["web1"].messages())
+        assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.ECONNABORTED
 
 
 def test_the_gate_is_at_the_ports_of_the_sites_that_there_are(site):

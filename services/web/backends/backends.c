@@ -5,7 +5,7 @@
  *
  * Follows the members, as `supervisor members --watch` does, and lets this node's programs connect
  * only to those nodes of ROLE that are alive and ready (gate.h): at the ports of the shares, also
- * of those that a reload brings, and at these. When a node is given up, connections that it has not
+ * of those that a reload brings, and at these. When a node falls silent, connections that it has not
  * answered yet are ended, so that the web server asks another; when it is dead, or another boot of
  * itself, those on which it owes an answer are ended as well: there will be none. (The gossip may
  * take a node for dead whose own gossip process hangs: while its kernel answers, what runs there
@@ -46,6 +46,7 @@ struct gate {
 	char name[BACKENDS_MAX][NAME_BYTES];
 	uint64_t boot_id[BACKENDS_MAX];
 	bool was_shut[BACKENDS_MAX];
+	bool was_silent[BACKENDS_MAX];
 	bool in_doubt[BACKENDS_MAX]; /* called dead, but its kernel answers */
 };
 
@@ -129,13 +130,25 @@ static void decide(struct gate *gate)
 	if (!changed)
 		return;
 	set_gate(gate);
-	for (size_t i = 0; i < gate->count; i++) {
-		if (gate->backend[i].shut && !gate->was_shut[i])
-			end_connections(gate, i, true);
+	for (size_t i = 0; i < gate->count; i++)
 		gate->was_shut[i] = gate->backend[i].shut;
-	}
 	log_info("asks%s", text);
 	worker_status("asks%s", text);
+}
+
+/*
+ * Not for a node that is alive, such as a draining one. It may accept the connection between the
+ * search and the abort, and lighttpd does not retry a request that it has sent.
+ */
+static void end_half_open(struct gate *gate)
+{
+	for (size_t i = 0; i < gate->count; i++) {
+		const bool silent =
+			gate->backend[i].shut && gate->backend[i].state != BACKEND_ALIVE;
+		if (silent && !gate->was_silent[i])
+			end_connections(gate, i, true);
+		gate->was_silent[i] = silent;
+	}
 }
 
 static void end_if_dead(struct gate *gate, size_t i)
@@ -182,6 +195,7 @@ static bool on_event(struct gate *gate, const struct control_event *event)
 	if (said->boot_id != 0)
 		gate->boot_id[i] = said->boot_id;
 	decide(gate);
+	end_half_open(gate);
 	const bool dead = said->state == MEMBER_DEAD;
 	gate->in_doubt[i] &= dead && !another;
 	if (another)
