@@ -35,13 +35,20 @@ static bool has_clients(const struct instance *instance)
 	return false;
 }
 
+/* Also one that waits for its start: `wake` holds the connections of a resting site meanwhile. */
+static bool may_have_clients(const struct graph_service *service)
+{
+	return life_is_active(&service->life) || service->block == GRAPH_REQUIREMENT ||
+	       service->block == GRAPH_ORDER;
+}
+
 /* Members of a pool have their sockets in common. */
 static void look(struct supervisor *sv)
 {
 	watch.awaits[0] = '\0';
 	for (size_t i = 0; i < sv->count; i++) {
 		int pool = sv->node[i].pool;
-		if (!life_is_active(&sv->service[i].life) || !has_clients(sv->instance[i]))
+		if (!may_have_clients(&sv->service[i]) || !has_clients(sv->instance[i]))
 			continue;
 		snprintf(watch.awaits, sizeof(watch.awaits), "%s answers who is connected to it",
 			 sv->instance[pool >= 0 ? (size_t)pool : i]->def->name);

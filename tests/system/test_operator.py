@@ -120,6 +120,23 @@ def connect(cluster, client, server, port):
 
 @real_cluster
 @pytest.mark.timed("real leases")
+def test_a_drain_waits_for_the_client_of_a_site_that_is_still_waking():
+    """The test holds the connection, as `wake` does until the site is mounted."""
+    nodes = {"data1": "data", "php1": "php", "php2": "php", "web1": "web"}
+    site = {"mount": "description = slow\nkind = oneshot\nstart = /bin/sleep 600\nstart-timeout = none\n",
+            "pages": SLEEP + "listen = tcp %{address}:9000\nrequires = mount\n"}
+    with LeaseCluster(nodes, {}, voters=["data1", "php2", "web1"], extra={"php1": site}) as cluster:
+        cluster.start()
+        with cluster.network.enter(cluster.network.name(cluster.nodes["php1"].index)):
+            waker = socket.create_server(("", 9000))
+        with waker, connect(cluster, "web1", "php1", 9000):
+            drain = cluster.nodes["php1"].supervised.ctl_begin("drain", "--force")
+            assert any("pages answers who is connected to it" in line for line in drain.stderr)
+        assert "holds nothing" in "".join(drain.communicate(timeout=60))
+
+
+@real_cluster
+@pytest.mark.timed("real leases")
 def test_a_node_is_drained_when_nobody_is_connected_and_its_vote_counts_no_more():
     """Each `drain` by itself left a majority alive: an operator who took its word three times had switched off the quorum. And
     a PHP node was said to be free while its pages still ran."""
