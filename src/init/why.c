@@ -146,6 +146,9 @@ static void storage_lines(uint32_t depth, struct why *why)
 		else if (!alive && facts->outdated)
 			lack = "the peer is not there, and this disk is behind: the peer went on "
 			       "without this node";
+		else if (!alive && facts->up_to_date && facts->peer_outdated)
+			lack = "the peer is not there, and was behind: this node continues alone "
+			       "after a wait, if the voters know of no later writer";
 		else if (!alive)
 			lack = "the peer is not there, and nothing says that its disk is behind "
 			       "this one";

@@ -199,6 +199,18 @@ def test_replaced_worker_is_told_all(pair):
     wait_for("it writes", lambda: pair.writes("data2", "alone", before))
 
 
+def test_the_last_writer_says_that_it_will_continue_after_all_were_off(pair):
+    pair.kill("data2")
+    wait_for("it writes alone", lambda: pair.writes("data1", "alone"))
+    others = [name for name in NODES if name != "data2"]
+    for name in others:
+        pair.kill(name)
+    since = time.monotonic_ns()
+    pair.start(*others)
+    wait_for("its reason", lambda: "if the voters know of no later writer" in pair.nodes["data1"].ctl("why", "shown").stdout)
+    wait_for("it writes again", lambda: pair.writes("data1", "alone", since), 120)
+
+
 def test_orderly_end_fences_nobody(pair):
     for name in ("data2", "data1"):
         node = pair.nodes[name].supervised
