@@ -5,7 +5,7 @@
  *
  * Follows the members, as `supervisor members --watch` does, and lets this node's programs connect
  * only to those nodes of ROLE that are alive and ready (gate.h): at the ports of the shares, also
- * of those that a reload brings, and at these. When a node falls silent, connections that it has not
+ * of those that a reload brings, and at these. When a node is silent, connections that it has not
  * answered yet are ended, so that the web server asks another; when it is dead, or another boot of
  * itself, those on which it owes an answer are ended as well: there will be none. (The gossip may
  * take a node for dead whose own gossip process hangs: while its kernel answers, what runs there
@@ -123,6 +123,7 @@ static void decide(struct gate *gate)
 	backends_choose(gate->backend, gate->count);
 	for (size_t i = 0; i < gate->count; i++) {
 		changed |= gate->backend[i].shut != gate->was_shut[i];
+		gate->was_shut[i] = gate->backend[i].shut;
 		if (!gate->backend[i].shut && used < sizeof(text) - NAME_BYTES - 2)
 			used += (size_t)snprintf(text + used, sizeof(text) - used, " %s",
 						 gate->name[i]);
@@ -130,8 +131,6 @@ static void decide(struct gate *gate)
 	if (!changed)
 		return;
 	set_gate(gate);
-	for (size_t i = 0; i < gate->count; i++)
-		gate->was_shut[i] = gate->backend[i].shut;
 	log_info("asks%s", text);
 	worker_status("asks%s", text);
 }
