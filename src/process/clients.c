@@ -39,14 +39,21 @@ static bool same_address(const uint8_t *address, size_t bytes, const char *digit
 }
 
 /* "  0: 0100007F:1F90 0200007F:C350 01 …": local address and port, remote ones, state. */
+static bool read_connection(const char *line, char local[33], uint16_t *port)
+{
+	unsigned state;
+
+	return sscanf(line, " %*u: %32[0-9A-F]:%hx %*[0-9A-F]:%*x %x", local, port, &state) == 3 &&
+	       (state == STATE_ESTABLISHED || state == STATE_CLOSE_WAIT);
+}
+
 bool clients_line_tcp(const struct listen_def *listen, const char *line)
 {
 	static const struct in6_addr any6 = IN6ADDR_ANY_INIT;
 	char local[33];
-	unsigned port, state;
+	uint16_t port;
 
-	if (sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x", local, &port, &state) != 3 ||
-	    (state != STATE_ESTABLISHED && state != STATE_CLOSE_WAIT))
+	if (!read_connection(line, local, &port))
 		return false;
 	if (listen->address.ss_family == AF_INET) {
 		const struct sockaddr_in *own = (const struct sockaddr_in *)&listen->address;
@@ -101,8 +108,8 @@ bool clients_line_unix(const struct listen_def *listen, const char *line)
 }
 
 /* A longer line than any of ours is cut: it is none of ours. */
-static int search(const char *path, const struct listen_def *listen,
-		  bool (*matches)(const struct listen_def *listen, const char *line))
+static int read_until(const char *path, bool (*matches)(void *context, const char *line),
+		      void *context)
 {
 	char block[4096], line[LINE_BYTES];
 	size_t used = 0;
@@ -121,16 +128,57 @@ static int search(const char *path, const struct listen_def *listen,
 			}
 			line[used] = '\0';
 			used = 0;
-			found = matches(listen, line);
+			found = matches(context, line);
 		}
 	}
 	close(fd);
 	return found;
 }
 
-int clients_remote(const struct listen_def *listen)
+struct query {
+	const struct listen_def *listen;
+	bool (*matches)(const struct listen_def *listen, const char *line);
+};
+
+static bool matches_query(void *context, const char *line)
+{
+	const struct query *query = context;
+
+	return query->matches(query->listen, line);
+}
+
+static int search(const char *path, const struct listen_def *listen,
+		  bool (*matches)(const struct listen_def *listen, const char *line))
+{
+	return read_until(path, matches_query, &(struct query){listen, matches});
+}
+
+static bool note_port(void *context, const char *line)
+{
+	struct clients_ports *ports = context;
+	char local[33];
+	uint16_t port;
+
+	if (read_connection(line, local, &port))
+		ports->bits[port / 8] |= (uint8_t)(1U << port % 8);
+	return false;
+}
+
+void clients_find_ports(struct clients_ports *ports)
+{
+	memset(ports, 0, sizeof(*ports));
+	if (read_until("/proc/net/tcp", note_port, ports) < 0 ||
+	    (read_until("/proc/net/tcp6", note_port, ports) < 0 && errno != ENOENT))
+		memset(ports, 0xff, sizeof(*ports));
+}
+
+int clients_remote(const struct listen_def *listen, const struct clients_ports *ports)
 {
 	if (listen->socket_type != SOCK_STREAM || listen->address.ss_family == AF_UNIX)
+		return 0;
+	/* sin6_port is at the same place. */
+	const uint16_t port = ntohs(((const struct sockaddr_in *)&listen->address)->sin_port);
+	if (!(ports->bits[port / 8] & 1U << port % 8))
 		return 0;
 	return search(listen->address.ss_family == AF_INET ? "/proc/net/tcp" : "/proc/net/tcp6",
 		      listen, clients_line_remote);

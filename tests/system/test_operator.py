@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import signal
 import socket
 import struct
@@ -133,6 +134,24 @@ def test_a_drain_waits_for_the_client_of_a_site_that_is_still_waking():
             drain = cluster.nodes["php1"].supervised.ctl_begin("drain", "--force")
             assert any("pages answers who is connected to it" in line for line in drain.stderr)
         assert "holds nothing" in "".join(drain.communicate(timeout=60))
+
+
+@real_cluster
+@pytest.mark.timed("real leases")
+def test_a_drain_does_not_read_all_connections_once_for_each_site():
+    nodes = {"data1": "data", "php1": "php", "php2": "php", "web1": "web"}
+    sites = {f"site{number}": SLEEP + f"listen = tcp %{{address}}:{9000 + number}\n" for number in range(100)}
+    with LeaseCluster(nodes, {}, voters=["data1", "php2", "web1"], extra={"php1": sites}) as cluster:
+        cluster.start()
+        process = pathlib.Path(f"/proc/{cluster.nodes['php1'].supervised.main_pid()}")
+
+        def bytes_read():
+            return int((process / "task" / process.name / "io").read_text().split()[1])
+
+        wait_for("all sites listen", lambda: (process / "net/tcp").read_text().count("\n") > len(sites))
+        table, before = len((process / "net/tcp").read_text()), bytes_read()
+        assert call(cluster, "php1", "drain", "--force")[0] == 0
+        assert table <= bytes_read() - before < 20 * table
 
 
 @real_cluster
