@@ -26,7 +26,7 @@ static bool has_clients(const struct instance *instance, const struct clients_po
 		return false;
 	for (size_t i = 0; i < instance->def->listen_count; i++) {
 		const struct listen_def *listen = &instance->def->listen[i];
-		int clients = clients_remote(listen, ports);
+		int clients = clients_possible(listen, ports) ? clients_remote(listen) : 0;
 		if (clients < 0)
 			log_warn("%s: clients of %s", instance->def->name, listen->text);
 		if (clients != 0)

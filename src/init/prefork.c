@@ -43,6 +43,24 @@ bool prefork_is(const struct instance *instance)
 	return instance->def->prefork && instance->cgroup_fd >= 0;
 }
 
+static void look_again(struct prefork *prefork)
+{
+	prefork->look_at_ms = loop_now_ms() + prefork->pause_ms;
+	if (prefork->pause_ms < LAST_PAUSE_MS)
+		prefork->pause_ms += prefork->pause_ms / 2 + 1;
+}
+
+static void look_for_process(struct instance *instance)
+{
+	instance->prefork.look_at_ms = 0;
+	if (cgroup_has_more(instance->cgroup_fd, instance->pid)) {
+		ready_over(instance);
+		supervise_event(instance->supervisor, instance->index, LIFE_BECAME_READY);
+	} else {
+		look_again(&instance->prefork);
+	}
+}
+
 void prefork_executing(struct instance *instance)
 {
 	struct prefork *prefork = &instance->prefork;
@@ -55,47 +73,61 @@ void prefork_executing(struct instance *instance)
 	    loop_add(&instance->supervisor->loop, &prefork->memory, EPOLLPRI) < 0)
 		log_warn("%s: memory.events", instance->def->name);
 	if (instance->def->ready == READY_NOW)
-		prefork_look(instance);
+		look_for_process(instance);
 }
 
-static void look_again(struct prefork *prefork)
-{
-	prefork->look_at_ms = loop_now_ms() + prefork->pause_ms;
-	if (prefork->pause_ms < LAST_PAUSE_MS)
-		prefork->pause_ms += prefork->pause_ms / 2 + 1;
-}
-
-static bool is_at_work(const struct instance *instance)
+static bool is_at_work(const struct instance *instance, const struct clients_ports *ports)
 {
 	const struct service_def *def = instance->def;
 
-	/* A process that has not run since the stop signal is still in accept(2). When it runs, it
-	 * takes a waiting client even if it has been killed. */
-	if (cgroup_signal_is_pending(instance->cgroup_fd, def->stop_signal))
-		return true;
 	for (size_t i = 0; i < def->listen_count; i++)
-		if (clients_accepted(&def->listen[i]) != 0)
+		if (clients_possible(&def->listen[i], ports) &&
+		    clients_accepted(&def->listen[i]) != 0)
 			return true;
 	return def->listen_count == 0; /* nobody can tell */
 }
 
-void prefork_look(struct instance *instance)
+static bool is_due(const struct instance *instance, uint64_t now_ms)
 {
-	struct prefork *prefork = &instance->prefork;
-	const struct supervisor *sv = instance->supervisor;
+	return instance->prefork.look_at_ms && instance->prefork.look_at_ms <= now_ms;
+}
 
-	prefork->look_at_ms = 0;
-	if (sv->service[instance->index].life.state == LIFE_STOPPING) {
-		if (is_at_work(instance))
-			look_again(prefork);
+static void kill_idle(struct supervisor *sv, uint64_t now_ms)
+{
+	struct clients_ports ports;
+
+	clients_find_ports(&ports);
+	for (size_t i = 0; i < sv->count; i++) {
+		struct instance *instance = sv->instance[i];
+		if (!is_due(instance, now_ms))
+			continue;
+		instance->prefork.look_at_ms = 0;
+		if (is_at_work(instance, &ports))
+			look_again(&instance->prefork);
 		else if (cgroup_kill(instance->cgroup_fd) < 0)
 			log_warn("%s: kill its cgroup", instance->def->name);
-	} else if (cgroup_has_more(instance->cgroup_fd, instance->pid)) {
-		ready_over(instance);
-		supervise_event(instance->supervisor, instance->index, LIFE_BECAME_READY);
-	} else {
-		look_again(prefork);
 	}
+}
+
+/* A process that has not run since the stop signal is still in accept(2). When it runs, it takes a
+ * waiting client even if it has been killed. So all signals are checked before the connections are read. */
+void prefork_timers(struct supervisor *sv, uint64_t now_ms)
+{
+	bool any_left = false;
+
+	for (size_t i = 0; i < sv->count; i++) {
+		struct instance *instance = sv->instance[i];
+		if (!is_due(instance, now_ms))
+			continue;
+		if (sv->service[i].life.state != LIFE_STOPPING)
+			look_for_process(instance);
+		else if (cgroup_signal_is_pending(instance->cgroup_fd, instance->def->stop_signal))
+			look_again(&instance->prefork);
+		else
+			any_left = true;
+	}
+	if (any_left)
+		kill_idle(sv, now_ms);
 }
 
 void prefork_stop(struct instance *instance)

@@ -19,6 +19,7 @@
 #include "src/base/loop.h"
 
 struct instance;
+struct supervisor;
 
 struct prefork {
 	uint64_t look_at_ms;  /* for the first process, or for the last client; 0: no need */
@@ -32,8 +33,8 @@ void prefork_init(struct instance *instance);
 bool prefork_is(const struct instance *instance);
 /* Its main process executes. */
 void prefork_executing(struct instance *instance);
-/* look_at_ms has come. */
-void prefork_look(struct instance *instance);
+/* For all whose look_at_ms has come. */
+void prefork_timers(struct supervisor *sv, uint64_t now_ms);
 /* Asks all of it to end. */
 void prefork_stop(struct instance *instance);
 /* Its run is over. */

@@ -430,6 +430,7 @@ static uint64_t run_timers(struct supervisor *sv)
 {
 	uint64_t now_ms = loop_now_ms(), next_ms = 0;
 
+	prefork_timers(sv, now_ms);
 	for (size_t i = 0; i < sv->count; i++) {
 		struct instance *instance = sv->instance[i];
 		struct life *life = &sv->service[i].life;
@@ -440,8 +441,6 @@ static uint64_t run_timers(struct supervisor *sv)
 		if (instance->idle_at_ms && instance->idle_at_ms <= now_ms &&
 		    demand_is_unused(instance))
 			supervise_event(sv, (uint16_t)i, LIFE_UNUSED);
-		if (instance->prefork.look_at_ms && instance->prefork.look_at_ms <= now_ms)
-			prefork_look(instance);
 		probe_timers(instance, now_ms);
 		struct helper *reload = &instance->reload_command.helper;
 		if (reload->again_at_ms && reload->again_at_ms <= now_ms)

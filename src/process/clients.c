@@ -172,13 +172,18 @@ void clients_find_ports(struct clients_ports *ports)
 		memset(ports, 0xff, sizeof(*ports));
 }
 
-int clients_remote(const struct listen_def *listen, const struct clients_ports *ports)
+bool clients_possible(const struct listen_def *listen, const struct clients_ports *ports)
 {
-	if (listen->socket_type != SOCK_STREAM || listen->address.ss_family == AF_UNIX)
-		return 0;
+	if (listen->address.ss_family == AF_UNIX)
+		return true;
 	/* sin6_port is at the same place. */
 	const uint16_t port = ntohs(((const struct sockaddr_in *)&listen->address)->sin_port);
-	if (!(ports->bits[port / 8] & 1U << port % 8))
+	return ports->bits[port / 8] & 1U << port % 8;
+}
+
+int clients_remote(const struct listen_def *listen)
+{
+	if (listen->socket_type != SOCK_STREAM || listen->address.ss_family == AF_UNIX)
 		return 0;
 	return search(listen->address.ss_family == AF_INET ? "/proc/net/tcp" : "/proc/net/tcp6",
 		      listen, clients_line_remote);

@@ -18,13 +18,14 @@ struct clients_ports {
 };
 
 void clients_find_ports(struct clients_ports *ports);
+bool clients_possible(const struct listen_def *listen, const struct clients_ports *ports);
 
 /* 1: it has. 0: it has none. -1 with errno: it cannot be told. */
 int clients_connected(const struct listen_def *listen);
 /* Likewise, but who was not accepted yet does not count. */
 int clients_accepted(const struct listen_def *listen);
 /* Likewise, but who is on this machine and called a loopback or Unix address does not count. */
-int clients_remote(const struct listen_def *listen, const struct clients_ports *ports);
+int clients_remote(const struct listen_def *listen);
 
 /* One line of such a file is a client of this socket. Lines of other forms are not. */
 bool clients_line_tcp(const struct listen_def *listen, const char *line);

@@ -89,6 +89,12 @@ def free_port(family=socket.AF_INET, kind=socket.SOCK_STREAM):
     return port
 
 
+def bytes_read(pid):
+    """Without those of its children."""
+    with open(f"/proc/{pid}/task/{pid}/io", encoding="ascii") as file:
+        return int(file.readline().split()[1])
+
+
 def wakeups(pid):
     """How often a process has gone to sleep, and so been woken."""
     with open(f"/proc/{pid}/status", encoding="ascii") as file:

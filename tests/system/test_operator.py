@@ -12,7 +12,7 @@ import time
 import pytest
 
 from lease_cluster import LeaseCluster
-from supervised import BINARY, DEADLINE_S, SANITIZED, wait_for
+from supervised import BINARY, DEADLINE_S, SANITIZED, bytes_read, wait_for
 from test_fence import Pair
 from test_members import keygen
 
@@ -144,14 +144,10 @@ def test_a_drain_does_not_read_all_connections_once_for_each_site():
     with LeaseCluster(nodes, {}, voters=["data1", "php2", "web1"], extra={"php1": sites}) as cluster:
         cluster.start()
         process = pathlib.Path(f"/proc/{cluster.nodes['php1'].supervised.main_pid()}")
-
-        def bytes_read():
-            return int((process / "task" / process.name / "io").read_text().split()[1])
-
         wait_for("all sites listen", lambda: (process / "net/tcp").read_text().count("\n") > len(sites))
-        table, before = len((process / "net/tcp").read_text()), bytes_read()
+        table, before = len((process / "net/tcp").read_text()), bytes_read(process.name)
         assert call(cluster, "php1", "drain", "--force")[0] == 0
-        assert table <= bytes_read() - before < 20 * table
+        assert table <= bytes_read(process.name) - before < 20 * table
 
 
 @real_cluster

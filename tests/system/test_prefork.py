@@ -7,7 +7,9 @@ import subprocess
 import textwrap
 import time
 
-from supervised import BINARY, Hung, Supervised, free_port, wait_for
+import pytest
+
+from supervised import BINARY, Hung, Supervised, bytes_read, free_port, wait_for
 
 # Makes $WORKERS processes and a new one for each that ends, as php-cgi does. Each writes its pid to a file, and on SIGTERM
 # finishes what it does: another file says so.
@@ -89,6 +91,24 @@ def test_a_process_that_has_not_run_since_the_stop_signal_is_not_killed(tmp_path
         hung.wait()
         assert "tracing stop" in status
         s.wait_state("pool", "down")
+
+
+@pytest.mark.timed("the pause must begin within 0.2 s of the stop")
+def test_pools_that_stop_together_share_one_reading_of_the_connections(tmp_path):
+    (tmp_path / "server").write_text("trap '' TERM; sleep 1000 & wait")
+    pool = f"start = /bin/sh {tmp_path}/server\ninstances = 1\nprefork = WORKERS\nrequires = base\nstop-timeout = none\n"
+    pools = {f"pool{number}": pool + f"listen = tcp 127.0.0.1:{free_port()}\n" for number in range(100)}
+    with Supervised(pools | {"base": "start = /bin/sleep 1000\n"}, " ".join(pools)) as s:
+        for name in pools:
+            s.wait_state(name, "ready")
+        pid = s.main_pid()
+        table, before = sum(len(pathlib.Path("/proc/net", name).read_text()) for name in ("tcp", "tcp6")), bytes_read(pid)
+        assert s.ctl("stop", "base", "--force", "--no-wait").returncode == 0
+        os.kill(pid, signal.SIGSTOP)
+        time.sleep(0.3)  # as if the node were busy: all are due at once
+        os.kill(pid, signal.SIGCONT)
+        s.wait_state("base", "down")
+        assert bytes_read(pid) - before < 40 * table
 
 
 def test_its_size_can_be_changed(tmp_path):

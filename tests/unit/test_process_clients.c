@@ -190,9 +190,7 @@ static void datagrams_have_no_clients(void **state)
 	(void)state;
 	struct listen_def udp = {.socket_type = SOCK_DGRAM, .address.ss_family = AF_INET};
 	assert_int_equal(clients_connected(&udp), 0);
-	struct clients_ports all;
-	memset(&all, 0xff, sizeof(all));
-	assert_int_equal(clients_remote(&udp, &all), 0);
+	assert_int_equal(clients_remote(&udp), 0);
 }
 
 int main(void)
