@@ -15,6 +15,7 @@ from nodes import wait_for
 CREATE = ("cluster", "create", "hosting.conf", "--images", "images")
 ETH_P_ALL, ETH_P_IP = 3, 0x0800
 SITE, SECRET = "example.org", "only-inside-the-tunnel"
+NOTES_PER_PAGE = 50  # a slow machine collects more notes, and could not read all of them within one timeout
 PAGES = {
     "index.php": f"""<?php
         $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));
@@ -24,7 +25,7 @@ PAGES = {
             if (!fwrite($file, '{SECRET}') || !fsync($file)) http_response_code(500);
         }} else {{
             $db->query('CREATE TABLE IF NOT EXISTS notes (n INT PRIMARY KEY, note TEXT)');
-            foreach ($db->query('SELECT * FROM notes') as $row)
+            foreach ($db->query('SELECT * FROM notes WHERE n >= ' . (int)($_GET['from'] ?? 0) . ' ORDER BY n LIMIT {NOTES_PER_PAGE}') as $row)
                 if (@file_get_contents("note-$row[n]") === $row['note']) echo "$row[n] ";
         }}""",
     "client.php": "<?php echo $_SERVER['REMOTE_ADDR'], ' ', $_SERVER['SERVER_ADDR'];",
@@ -85,9 +86,12 @@ class Hosting:
 
     def serves_and_has_lost_nothing(self):
         wait_for("a page that writes", lambda: self.write()[0] == 200 or time.sleep(1), BOOT_S)
-        before = set(self.acknowledged)
-        status, body = self.page("/")
-        assert status == 200 and before <= set(map(int, body.split()))
+        unseen = set(self.acknowledged)
+        while unseen:
+            first = min(unseen)
+            status, body = self.page(f"/?from={first}")
+            assert status == 200 and str(first) in body.split(), (first, status, body)
+            unseen -= set(map(int, body.split()))
 
     @contextlib.contextmanager
     def load(self):
