@@ -39,18 +39,18 @@ def https_port(cluster: nodes.Cluster) -> int:
 
 
 @contextlib.contextmanager
-def connected(port: int, site: str) -> Iterator[http.client.HTTPConnection]:
+def connected(port: int, site: str, timeout: float = PATIENCE_S) -> Iterator[http.client.HTTPConnection]:
     """By HTTPS, with a full handshake."""
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)) as connection:
         connection.connect()
         connection.sock = TLS.wrap_socket(connection.sock, server_hostname=site)
         yield connection
 
 
-def get(port: int, site: str, path: str) -> tuple[int, bytes]:
+def get(port: int, site: str, path: str, timeout: float = PATIENCE_S) -> tuple[int, bytes]:
     """Status 0: no response."""
     try:
-        with connected(port, site) as connection:
+        with connected(port, site, timeout) as connection:
             connection.request("GET", path, headers={"Host": site})
             response = connection.getresponse()
             return response.status, response.read()

@@ -1,11 +1,11 @@
 """What resting sites cost: ./build.sh bench sites
 
-The demo with WordPress is booted with 1,000, then 100 and then 10 sites, on the same disks. Ten sites get a request every five seconds.
+The demo with WordPress is booted with 1,000, then 100 and then 10 sites, on the same disks. It has the settings of `cluster create`.
+Ten sites get a request by HTTPS every five seconds.
 """
 
 import argparse
 import contextlib
-import http.client
 import json
 import os
 import re
@@ -17,8 +17,9 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
+from default_cluster import get, https_port, print_table  # it sets the path of the others
 from one_server import used_mib
-from pages import Machines  # it sets the path of the others
+from pages import Machines
 
 import nodes
 
@@ -33,9 +34,7 @@ def seconds(work: Callable[[], object]) -> float:
 
 
 def answers(cluster: nodes.Cluster, site: str, path: str = "/", timeout: float = 120, status: int = 200) -> bool:
-    with contextlib.suppress(OSError, http.client.HTTPException):
-        return bool(cluster.get(path, site, timeout)[0] == status)
-    return False
+    return get(https_port(cluster), site, path, timeout)[0] == status
 
 
 def wait_page(cluster: nodes.Cluster, site: str, path: str = "/", timeout: float = 120, status: int = 200) -> float:
@@ -93,11 +92,12 @@ def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
         row["warm page, ms"] = 1000 * statistics.median(wait_page(cluster, "s2.example") for _ in range(100))
         for role in ("php", "web", "data"):
             row[f"memory of a {role} node, MiB"] = max(used_mib(cluster.read(node, "/proc/meminfo")) for node in nodes.of_role(role))
+        row["`-H … status`, s"] = statistics.median(seconds(lambda: cluster.demo("client", "status")) for _ in range(SAMPLES))
         new = 3000 + count  # no directory has this name yet
         row["`apply` of one more site, s"] = statistics.median(
             seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(SAMPLES))
     with busy_sites(cluster):
-        row["power cut of the web node, s"] = power_cut(cluster, "web1", "/", 0.5)
+        row["power cut of the web node, s"] = power_cut(cluster, "web1", "/", 2)
         row["power cut of the file server, s"] = power_cut(cluster, "data1", f"/missing-{count}", 120, 404)
     return row
 
@@ -108,7 +108,7 @@ def main() -> None:
     parser.add_argument("--state", metavar="DIR", help="of `demo --app wordpress --sites 1000` that has just booted a second time")
     options = parser.parse_args()
     sizes = sorted(options.sizes)
-    cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"))
+    cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"), plain=False)
     columns: list[dict[str, float]] = []
     try:
         if options.state:
@@ -131,9 +131,8 @@ def main() -> None:
         if not options.state:
             cluster.reset()
         shutil.rmtree(cluster.directory, ignore_errors=True)
-    print(f"\n| sites | {' | '.join(map(str, sizes))} | ratio |\n|---|{'---|' * len(sizes)}---|")
-    for name in columns[0]:
-        print(f"| {name} | {' | '.join(f'{column[name]:.1f}' for column in columns)} | {columns[-1][name] / columns[0][name]:.2f} |")
+    print_table(["sites", *map(str, sizes), "ratio"],
+                {name: [*(f"{column[name]:.1f}" for column in columns), f"{columns[-1][name] / columns[0][name]:.2f}"] for name in columns[0]})
 
 
 if __name__ == "__main__":
