@@ -92,6 +92,7 @@ static bool is_due(const struct instance *instance, uint64_t now_ms)
 	return instance->prefork.look_at_ms && instance->prefork.look_at_ms <= now_ms;
 }
 
+/* Only stopping pools without a pending signal are still due here. */
 static void kill_idle(struct supervisor *sv, uint64_t now_ms)
 {
 	struct clients_ports ports;
@@ -110,7 +111,8 @@ static void kill_idle(struct supervisor *sv, uint64_t now_ms)
 }
 
 /* A process that has not run since the stop signal is still in accept(2). When it runs, it takes a
- * waiting client even if it has been killed. So all signals are checked before the connections are read. */
+ * waiting client even if it has been killed. So all signals are checked before the connections are
+ * read. */
 void prefork_timers(struct supervisor *sv, uint64_t now_ms)
 {
 	bool any_left = false;

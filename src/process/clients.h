@@ -18,6 +18,7 @@ struct clients_ports {
 };
 
 void clients_find_ports(struct clients_ports *ports);
+/* False: it has no client. True: ask one of the functions below. */
 bool clients_possible(const struct listen_def *listen, const struct clients_ports *ports);
 
 /* 1: it has. 0: it has none. -1 with errno: it cannot be told. */
