@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/process/clients.h"
 #include "src/process/listen.h"
 
 /* Of a processor's time: less than a thousandth is no work. */
@@ -72,10 +71,10 @@ static bool is_asked(struct instance *instance, const struct listen_def *listen)
 	return socket.fd >= 0 && poll(&socket, 1, 0) > 0;
 }
 
-static bool has_clients(struct instance *instance)
+static bool has_clients(struct instance *instance, struct clients_snapshot *snapshot)
 {
 	for (size_t i = 0; i < instance->def->listen_count; i++) {
-		int clients = clients_connected(&instance->def->listen[i]);
+		int clients = clients_connected(snapshot, &instance->def->listen[i]);
 		if (clients < 0)
 			log_warn("%s: clients of %s", instance->def->name,
 				 instance->def->listen[i].text);
@@ -90,7 +89,7 @@ static bool has_clients(struct instance *instance)
  * of short connections is busy even if none happens to be open. A client that comes while it stops
  * waits in the socket's queue and starts it again.
  */
-bool demand_is_unused(struct instance *instance)
+bool demand_is_unused(struct instance *instance, struct clients_snapshot *snapshot)
 {
 	int64_t before_us = instance->idle_cpu_us;
 
@@ -99,5 +98,5 @@ bool demand_is_unused(struct instance *instance)
 				    ? 0 /* no cgroups: its clients alone tell */
 				    : instance->idle_cpu_us - before_us;
 	return worked_us < (int64_t)instance->def->idle_stop_ms * 1000 / IDLE_FRACTION &&
-	       !has_clients(instance);
+	       !has_clients(instance, snapshot);
 }

@@ -20,13 +20,13 @@ static struct {
 	char awaits[SERVICE_NAME_BYTES + 64];
 } watch;
 
-static bool has_clients(const struct instance *instance, const struct clients_ports *ports)
+static bool has_clients(const struct instance *instance, struct clients_snapshot *snapshot)
 {
 	if (instance->def->ignore_on_drain)
 		return false;
 	for (size_t i = 0; i < instance->def->listen_count; i++) {
 		const struct listen_def *listen = &instance->def->listen[i];
-		int clients = clients_possible(listen, ports) ? clients_remote(listen) : 0;
+		int clients = clients_remote(snapshot, listen);
 		if (clients < 0)
 			log_warn("%s: clients of %s", instance->def->name, listen->text);
 		if (clients != 0)
@@ -45,18 +45,20 @@ static bool may_have_clients(const struct graph_service *service)
 /* Members of a pool have their sockets in common. */
 static void look(struct supervisor *sv)
 {
-	struct clients_ports ports;
+	struct clients_snapshot snapshot = {0};
 
-	clients_find_ports(&ports);
 	watch.awaits[0] = '\0';
 	for (size_t i = 0; i < sv->count; i++) {
 		int pool = sv->node[i].pool;
-		if (!may_have_clients(&sv->service[i]) || !has_clients(sv->instance[i], &ports))
+		if (!may_have_clients(&sv->service[i]) || !has_clients(sv->instance[i], &snapshot))
 			continue;
 		snprintf(watch.awaits, sizeof(watch.awaits), "%s answers who is connected to it",
 			 sv->instance[pool >= 0 ? (size_t)pool : i]->def->name);
-		return;
+		break;
 	}
+	clients_snapshot_free(&snapshot);
+	if (watch.awaits[0])
+		return;
 	if (cluster_leave_pair(sv))
 		cluster_drained();
 	else

@@ -76,13 +76,12 @@ void prefork_executing(struct instance *instance)
 		look_for_process(instance);
 }
 
-static bool is_at_work(const struct instance *instance, const struct clients_ports *ports)
+static bool is_at_work(const struct instance *instance, struct clients_snapshot *snapshot)
 {
 	const struct service_def *def = instance->def;
 
 	for (size_t i = 0; i < def->listen_count; i++)
-		if (clients_possible(&def->listen[i], ports) &&
-		    clients_accepted(&def->listen[i]) != 0)
+		if (clients_accepted(snapshot, &def->listen[i]) != 0)
 			return true;
 	return def->listen_count == 0; /* nobody can tell */
 }
@@ -95,19 +94,19 @@ static bool is_due(const struct instance *instance, uint64_t now_ms)
 /* Only stopping pools without a pending signal are still due here. */
 static void kill_idle(struct supervisor *sv, uint64_t now_ms)
 {
-	struct clients_ports ports;
+	struct clients_snapshot snapshot = {0};
 
-	clients_find_ports(&ports);
 	for (size_t i = 0; i < sv->count; i++) {
 		struct instance *instance = sv->instance[i];
 		if (!is_due(instance, now_ms))
 			continue;
 		instance->prefork.look_at_ms = 0;
-		if (is_at_work(instance, &ports))
+		if (is_at_work(instance, &snapshot))
 			look_again(&instance->prefork);
 		else if (cgroup_kill(instance->cgroup_fd) < 0)
 			log_warn("%s: kill its cgroup", instance->def->name);
 	}
+	clients_snapshot_free(&snapshot);
 }
 
 /* A process that has not run since the stop signal is still in accept(2). When it runs, it takes a

@@ -429,6 +429,7 @@ static void end_head_start(struct supervisor *sv)
 static uint64_t run_timers(struct supervisor *sv)
 {
 	uint64_t now_ms = loop_now_ms(), next_ms = 0;
+	struct clients_snapshot snapshot = {0};
 
 	prefork_timers(sv, now_ms);
 	for (size_t i = 0; i < sv->count; i++) {
@@ -439,7 +440,7 @@ static uint64_t run_timers(struct supervisor *sv)
 		if (life->deadline_ms && life->deadline_ms <= now_ms)
 			supervise_event(sv, (uint16_t)i, LIFE_TIMER);
 		if (instance->idle_at_ms && instance->idle_at_ms <= now_ms &&
-		    demand_is_unused(instance))
+		    demand_is_unused(instance, &snapshot))
 			supervise_event(sv, (uint16_t)i, LIFE_UNUSED);
 		probe_timers(instance, now_ms);
 		struct helper *reload = &instance->reload_command.helper;
@@ -457,6 +458,7 @@ static uint64_t run_timers(struct supervisor *sv)
 		    !instance_undo_again(instance))
 			supervise_event(sv, (uint16_t)i, LIFE_EXIT_BAD);
 	}
+	clients_snapshot_free(&snapshot);
 	denials_timer(sv);
 	verify_timer(now_ms);
 	reload_if_owed(sv);

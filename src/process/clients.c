@@ -96,31 +96,87 @@ bool clients_line_accepted(const struct listen_def *listen, const char *line)
 }
 
 /* "ADDRESS: 00000003 00000000 00000000 0001 03 12345 /path": the state, and the listener's path. */
-bool clients_line_unix(const struct listen_def *listen, const char *line)
+static const char *connected_path(const char *line)
 {
-	const struct sockaddr_un *own = (const struct sockaddr_un *)&listen->address;
 	unsigned state;
 	int path = 0;
 
-	return sscanf(line, "%*x: %*x %*x %*x %*x %x %*u %n", &state, &path) == 1 && path > 0 &&
-	       (state == UNIX_CONNECTING || state == UNIX_CONNECTED) &&
-	       strcmp(line + path, own->sun_path) == 0;
+	if (sscanf(line, "%*x: %*x %*x %*x %*x %x %*u %n", &state, &path) != 1 || path <= 0)
+		return NULL;
+	return state == UNIX_CONNECTING || state == UNIX_CONNECTED ? line + path : NULL;
 }
 
-/* A longer line than any of ours is cut: it is none of ours. */
-static int read_until(const char *path, bool (*matches)(void *context, const char *line),
-		      void *context)
+bool clients_line_unix(const struct listen_def *listen, const char *line)
 {
+	const char *path = connected_path(line);
+
+	return path && strcmp(path, ((const struct sockaddr_un *)&listen->address)->sun_path) == 0;
+}
+
+/* Lines are chained by their local port, or by the hash of their path. */
+#define BUCKETS 2048
+
+struct line {
+	const struct line *next;
+	char text[];
+};
+
+struct clients_table {
+	int error;
+	const struct line *bucket[BUCKETS];
+};
+
+static size_t bucket_of_path(const char *path)
+{
+	size_t hash = 0;
+
+	while (*path)
+		hash = hash * 31 + (unsigned char)*path++;
+	return hash % BUCKETS;
+}
+
+static size_t bucket_of(const struct listen_def *listen)
+{
+	if (listen->address.ss_family == AF_UNIX)
+		return bucket_of_path(((const struct sockaddr_un *)&listen->address)->sun_path);
+	/* sin6_port is at the same place. */
+	return ntohs(((const struct sockaddr_in *)&listen->address)->sin_port) % BUCKETS;
+}
+
+static void keep_line(struct arena *arena, struct clients_table *table, int family,
+		      const char *text)
+{
+	const char *path = family == AF_UNIX ? connected_path(text) : NULL;
+	char local[33];
+	uint16_t port = 0;
+
+	if (family == AF_UNIX ? !path || !*path : !read_connection(text, local, &port))
+		return;
+	const struct line **first = &table->bucket[path ? bucket_of_path(path) : port % BUCKETS];
+	const size_t size = strlen(text) + 1;
+	struct line *line = arena_alloc(arena, sizeof(*line) + size);
+	if (!line) {
+		table->error = ENOMEM;
+		return;
+	}
+	memcpy(line->text, text, size);
+	line->next = *first;
+	*first = line;
+}
+
+/* A longer line than any of ours is cut: it is none of ours. NULL: no memory. */
+static struct clients_table *read_table(struct arena *arena, const char *path, int family)
+{
+	struct clients_table *table = arena_alloc(arena, sizeof(*table));
 	char block[4096], line[LINE_BYTES];
 	size_t used = 0;
-	ssize_t n;
-	bool found = false;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = 0;
 
-	if (fd < 0)
-		return -1;
-	while (!found && (n = read(fd, block, sizeof(block))) > 0) {
-		for (ssize_t i = 0; !found && i < n; i++) {
+	if (!table)
+		return NULL;
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	while (fd >= 0 && !table->error && (n = read(fd, block, sizeof(block))) > 0) {
+		for (ssize_t i = 0; i < n; i++) {
 			if (block[i] != '\n') {
 				if (used < sizeof(line) - 1)
 					line[used++] = block[i];
@@ -128,88 +184,76 @@ static int read_until(const char *path, bool (*matches)(void *context, const cha
 			}
 			line[used] = '\0';
 			used = 0;
-			found = matches(context, line);
+			keep_line(arena, table, family, line);
 		}
 	}
-	close(fd);
-	return found;
+	if (fd < 0 || n < 0)
+		table->error = errno;
+	if (fd >= 0)
+		close(fd);
+	return table;
 }
 
-struct query {
-	const struct listen_def *listen;
-	bool (*matches)(const struct listen_def *listen, const char *line);
-};
-
-static bool matches_query(void *context, const char *line)
+/* NULL with errno. */
+static const struct clients_table *table_of(struct clients_snapshot *snapshot, int family)
 {
-	const struct query *query = context;
+	const struct {
+		int family;
+		const char *path;
+		struct clients_table **table;
+	} files[] = {{AF_INET, "/proc/net/tcp", &snapshot->tcp},
+		     {AF_INET6, "/proc/net/tcp6", &snapshot->tcp6},
+		     {AF_UNIX, "/proc/net/unix", &snapshot->local}};
 
-	return query->matches(query->listen, line);
+	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+		struct clients_table **table = files[i].table;
+		if (files[i].family != family)
+			continue;
+		if (!*table)
+			*table = read_table(&snapshot->arena, files[i].path, family);
+		if (*table && !(*table)->error)
+			return *table;
+		errno = *table ? (*table)->error : ENOMEM;
+		return NULL;
+	}
+	errno = EAFNOSUPPORT;
+	return NULL;
 }
 
-static int search(const char *path, const struct listen_def *listen,
-		  bool (*matches)(const struct listen_def *listen, const char *line))
+static int search(struct clients_snapshot *snapshot, const struct listen_def *listen,
+		  bool (*tcp_matches)(const struct listen_def *listen, const char *line))
 {
-	return read_until(path, matches_query, &(struct query){listen, matches});
-}
+	const int family = listen->address.ss_family;
 
-static bool note_port(void *context, const char *line)
-{
-	struct clients_ports *ports = context;
-	char local[33];
-	uint16_t port;
-
-	if (read_connection(line, local, &port))
-		ports->bits[port / 8] |= (uint8_t)(1U << port % 8);
-	return false;
-}
-
-void clients_find_ports(struct clients_ports *ports)
-{
-	memset(ports, 0, sizeof(*ports));
-	if (read_until("/proc/net/tcp", note_port, ports) < 0 ||
-	    (read_until("/proc/net/tcp6", note_port, ports) < 0 && errno != ENOENT))
-		memset(ports, 0xff, sizeof(*ports));
-}
-
-bool clients_possible(const struct listen_def *listen, const struct clients_ports *ports)
-{
-	if (listen->address.ss_family == AF_UNIX)
-		return true;
-	/* sin6_port is at the same place. */
-	const uint16_t port = ntohs(((const struct sockaddr_in *)&listen->address)->sin_port);
-	return ports->bits[port / 8] & 1U << port % 8;
-}
-
-int clients_remote(const struct listen_def *listen)
-{
-	if (listen->socket_type != SOCK_STREAM || listen->address.ss_family == AF_UNIX)
-		return 0;
-	return search(listen->address.ss_family == AF_INET ? "/proc/net/tcp" : "/proc/net/tcp6",
-		      listen, clients_line_remote);
-}
-
-int clients_accepted(const struct listen_def *listen)
-{
-	if (listen->socket_type != SOCK_STREAM || listen->address.ss_family == AF_UNIX)
-		return clients_connected(listen);
-	return search(listen->address.ss_family == AF_INET ? "/proc/net/tcp" : "/proc/net/tcp6",
-		      listen, clients_line_accepted);
-}
-
-int clients_connected(const struct listen_def *listen)
-{
 	if (listen->socket_type != SOCK_STREAM)
 		return 0;
-	switch (listen->address.ss_family) {
-	case AF_INET:
-		return search("/proc/net/tcp", listen, clients_line_tcp);
-	case AF_INET6:
-		return search("/proc/net/tcp6", listen, clients_line_tcp);
-	case AF_UNIX:
-		return search("/proc/net/unix", listen, clients_line_unix);
-	default:
-		errno = EAFNOSUPPORT;
+	const struct clients_table *table = table_of(snapshot, family);
+	if (!table)
 		return -1;
-	}
+	for (const struct line *line = table->bucket[bucket_of(listen)]; line; line = line->next)
+		if ((family == AF_UNIX ? clients_line_unix : tcp_matches)(listen, line->text))
+			return 1;
+	return 0;
+}
+
+int clients_connected(struct clients_snapshot *snapshot, const struct listen_def *listen)
+{
+	return search(snapshot, listen, clients_line_tcp);
+}
+
+int clients_accepted(struct clients_snapshot *snapshot, const struct listen_def *listen)
+{
+	return search(snapshot, listen, clients_line_accepted);
+}
+
+int clients_remote(struct clients_snapshot *snapshot, const struct listen_def *listen)
+{
+	return listen->address.ss_family == AF_UNIX ? 0
+						    : search(snapshot, listen, clients_line_remote);
+}
+
+void clients_snapshot_free(struct clients_snapshot *snapshot)
+{
+	arena_free(&snapshot->arena);
+	*snapshot = (struct clients_snapshot){0};
 }

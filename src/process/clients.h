@@ -7,26 +7,26 @@
 #define SUPERVISOR_PROCESS_CLIENTS_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
+#include "src/base/arena.h"
 #include "src/config/service.h"
 
-/* The local TCP ports that have a connection; all, if that cannot be told. A busy node's table has
- * thousands of lines, so it must not be read once for each site. */
-struct clients_ports {
-	uint8_t bits[(UINT16_MAX + 1) / 8];
+/* A busy node's tables have thousands of lines, so they must not be read once for each site. A
+ * snapshot reads each table at the first question about it. All zero at first. */
+struct clients_snapshot {
+	struct arena arena;
+	struct clients_table *tcp, *tcp6, *local;
 };
 
-void clients_find_ports(struct clients_ports *ports);
-/* False: it has no client. True: ask one of the functions below. */
-bool clients_possible(const struct listen_def *listen, const struct clients_ports *ports);
+/* It can be used again, and then reads the tables again. */
+void clients_snapshot_free(struct clients_snapshot *snapshot);
 
 /* 1: it has. 0: it has none. -1 with errno: it cannot be told. */
-int clients_connected(const struct listen_def *listen);
+int clients_connected(struct clients_snapshot *snapshot, const struct listen_def *listen);
 /* Likewise, but who was not accepted yet does not count. */
-int clients_accepted(const struct listen_def *listen);
+int clients_accepted(struct clients_snapshot *snapshot, const struct listen_def *listen);
 /* Likewise, but who is on this machine and called a loopback or Unix address does not count. */
-int clients_remote(const struct listen_def *listen);
+int clients_remote(struct clients_snapshot *snapshot, const struct listen_def *listen);
 
 /* One line of such a file is a client of this socket. Lines of other forms are not. */
 bool clients_line_tcp(const struct listen_def *listen, const char *line);

@@ -1,8 +1,10 @@
 """A program that makes its processes itself (`prefork`): told how many, ready with the first, each finishes what it does."""
 
+import contextlib
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import textwrap
 import time
@@ -94,15 +96,19 @@ def test_a_process_that_has_not_run_since_the_stop_signal_is_not_killed(tmp_path
 
 
 @pytest.mark.timed("the pause must begin within 0.2 s of the stop")
-def test_pools_that_stop_together_share_one_reading_of_the_connections(tmp_path):
+@pytest.mark.parametrize("waiting", [False, True])
+def test_pools_that_stop_together_share_one_reading_of_the_connections(tmp_path, waiting):
     (tmp_path / "server").write_text("trap '' TERM; sleep 1000 & wait")
     pool = f"start = /bin/sh {tmp_path}/server\ninstances = 1\nprefork = WORKERS\nrequires = base\nstop-timeout = none\n"
-    pools = {f"pool{number}": pool + f"listen = tcp 127.0.0.1:{free_port()}\n" for number in range(100)}
-    with Supervised(pools | {"base": "start = /bin/sleep 1000\n"}, " ".join(pools)) as s:
-        for name in pools:
-            s.wait_state(name, "ready")
+    ports = [free_port() for _ in range(100)]
+    pools = {f"pool{port}": pool + f"listen = tcp 127.0.0.1:{port}\n" for port in ports}
+    with Supervised(pools | {"base": "start = /bin/sleep 1000\n"}, " ".join(pools)) as s, contextlib.ExitStack() as clients:
+        for port in ports:
+            s.wait_state(f"pool{port}", "ready")
+            if waiting:
+                clients.enter_context(socket.create_connection(("127.0.0.1", port)))
         pid = s.main_pid()
-        table, before = sum(len(pathlib.Path("/proc/net", name).read_text()) for name in ("tcp", "tcp6")), bytes_read(pid)
+        table, before = len(pathlib.Path("/proc/net/tcp").read_text()), bytes_read(pid)
         assert s.ctl("stop", "base", "--force", "--no-wait").returncode == 0
         os.kill(pid, signal.SIGSTOP)
         time.sleep(0.3)  # as if the node were busy: all are due at once

@@ -45,12 +45,21 @@ static struct listen_def open_listener(int family, int *fd)
 	return listener;
 }
 
+static int connected_now(const struct listen_def *listener)
+{
+	struct clients_snapshot snapshot = {0};
+	const int connected = clients_connected(&snapshot, listener);
+
+	clients_snapshot_free(&snapshot);
+	return connected;
+}
+
 /* A segment over loopback is delivered at once, mostly: the kernel may leave it to a thread. */
 static void expect_connected(const struct listen_def *listener, int connected)
 {
-	for (int i = 0; i < 1000 && clients_connected(listener) != connected; i++)
+	for (int i = 0; i < 1000 && connected_now(listener) != connected; i++)
 		usleep(10000);
-	assert_int_equal(clients_connected(listener), connected);
+	assert_int_equal(connected_now(listener), connected);
 }
 
 static void connected_for(int family)
@@ -189,8 +198,8 @@ static void datagrams_have_no_clients(void **state)
 {
 	(void)state;
 	struct listen_def udp = {.socket_type = SOCK_DGRAM, .address.ss_family = AF_INET};
-	assert_int_equal(clients_connected(&udp), 0);
-	assert_int_equal(clients_remote(&udp), 0);
+	assert_int_equal(connected_now(&udp), 0);
+	assert_int_equal(clients_remote(&(struct clients_snapshot){0}, &udp), 0);
 }
 
 int main(void)

@@ -220,6 +220,8 @@ static int serve(void *owner, int fd, size_t others)
 	static struct request request;
 
 	(void)owner;
+	signal(SIGTERM,
+	       SIG_DFL); /* stop_later() allocates, so it may only interrupt the listener */
 	if (!handover_receive(fd, &request.session))
 		return 1;
 	const uint8_t code = (uint8_t)authorize_and_run(&request, others);
@@ -232,9 +234,13 @@ static struct listen_def sshd = {.socket_type = SOCK_STREAM};
  * disconnects. */
 static void stop_later(int number)
 {
+	struct clients_snapshot now = {0};
+
 	(void)number;
-	for (int ms = 0; ms < LAST_REPLY_MS && clients_accepted(&sshd) > 0; ms += PAUSE_MS)
+	for (int ms = 0; ms < LAST_REPLY_MS && clients_accepted(&now, &sshd) > 0; ms += PAUSE_MS) {
+		clients_snapshot_free(&now);
 		poll(NULL, 0, PAUSE_MS);
+	}
 	_exit(0);
 }
 
