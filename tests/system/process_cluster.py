@@ -70,7 +70,7 @@ class ProcessCluster(LeaseCluster):
             services |= {f"under-{name}": f"start = /bin/sleep infinity\nwhen = lease {name}\n" for name in self.leases}
             services["database-place"] = "kind = oneshot\nstart = /usr/bin/install -d -o 804 -g 804 -m 700 /data/.database\ncapabilities = all\n"
             services["mariadb@"] = re.sub(r"(?m)^(devices|limit-nofile) .*", "", shipped_service("mariadb@")).replace("/dev/dlm_database", "none")
-            for name in ("backup", "share-files", "share-owner@"):  # a container may lack it, and there are no quotas here
+            for name in ("backup", "share-files", "share-owner@", "share-owners"):  # a container may lack it, and there are no quotas here
                 services[name] = shipped_service(name).replace(" sys_resource", "")
         return services
 

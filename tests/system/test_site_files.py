@@ -1,14 +1,17 @@
 """The data nodes' workers run as root in directories that a hostile site controls."""
 
+import contextlib
+import ctypes
 import fcntl
 import os
+import re
 import socket
 import subprocess
 import tarfile
 
 import pytest
 
-from supervised import BINARY
+from supervised import BINARY, wait_for
 from test_fill import GROUP, SHARE, USER, site, tar  # noqa: F401
 from test_members import keygen
 
@@ -186,13 +189,61 @@ def test_the_user_changes_while_the_preferred_node_is_off(nodes):
             worker.communicate()
 
 
+@contextlib.contextmanager
+def keeping_owners(nodes):
+    """share-owners runs on data1, which serves the sites."""
+    (nodes.where / "marks").mkdir(exist_ok=True)
+    with open(nodes.where / "cluster/serving@nfs-a", "w") as mark:
+        print(1, file=mark, flush=True)
+        fcntl.lockf(mark, fcntl.LOCK_EX)
+        with nodes.start("data1", "share-owners", nodes.where / "marks") as worker:
+            try:
+                yield
+            finally:
+                worker.kill()
+
+
 def test_a_removed_sites_files_leave_its_user_and_come_back_with_its_section(nodes):
     """They counted against the quota of the next customer with that user."""
     old, other = make_site(nodes.data, "old.example", USER), make_site(nodes.data, "other.example", 1002)
     new = make_site(nodes.data, "new.example", USER)
+    cached = nodes.where / "marks/.removed"
     nodes.configure({"new.example": f"user = {USER}"})
-    assert nodes.run("data1", "share-owner", "new.example", USER)[0] == 0
+    with keeping_owners(nodes):
+        wait_for("both removed sites are done", lambda: len(list(cached.glob("*"))) == 2)
     assert (owners(old), owners(other), owners(new)) == ({65000}, {1002}, {USER})
     nodes.configure({"new.example": f"user = {USER}", "old.example": "user = 1007"})
-    assert nodes.run("data1", "share-owner", "old.example", 1007)[0] == 0
+    with keeping_owners(nodes):
+        assert nodes.run("data1", "share-owner", "old.example", 1007)[0] == 0
+        wait_for("it no longer counts as removed", lambda: os.listdir(cached) == ["other.example"])
     assert owners(old) == {1007}
+    nodes.configure({"new.example": "user = 1007"})
+    with keeping_owners(nodes):
+        wait_for("its files leave the second user too", lambda: owners(old) == {65000})
+
+
+@contextlib.contextmanager
+def watching_opens(folder):
+    """Gives a function that returns the sites opened since its last call."""
+    libc = ctypes.CDLL(None)
+    with open(libc.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as events:
+        assert libc.inotify_add_watch(events.fileno(), bytes(folder), 0x20) > 0  # IN_OPEN
+        yield lambda: re.findall(r"\w+\.example", (events.read(1 << 20) or b"").decode("ascii", "replace"))
+
+
+def test_a_removed_site_is_read_once_in_a_boot_and_no_site_waits_for_that(nodes):
+    """Both data nodes read all removed sites for each remaining one, before they were ready."""
+    removed = [make_site(nodes.data, f"gone{number}.example", 2000 + number) for number in range(30)]
+    make_site(nodes.data, SHARE, USER)
+    nodes.configure({SHARE: f"user = {USER}"})
+    with watching_opens(nodes.data) as opened:
+        for node in ("data1", "data2"):
+            assert nodes.run(node, "share-owner", SHARE, USER)[0] == 0
+        assert set(opened()) == {SHARE}
+        with keeping_owners(nodes):
+            wait_for("all are read", lambda: len(list((nodes.where / "marks").glob(".removed/*"))) == len(removed))
+        assert sorted(opened()) == sorted(folder.name for folder in removed)
+        nodes.configure({SHARE: "user = 2007"})
+        with keeping_owners(nodes):
+            wait_for("its user is free", lambda: (removed[7] / ".sessions").stat().st_uid == 65000)
+        assert set(opened()) == {"gone7.example"}

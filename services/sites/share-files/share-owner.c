@@ -163,56 +163,13 @@ static int owner_change(int fd, uid_t user, gid_t group)
 	return 0;
 }
 
-struct removed {
-	const struct cluster *cluster;
-	uid_t user;
-	gid_t group;
-};
-
-static int release_one(void *owner, int root, const char *name, int depth)
-{
-	const struct removed *removed = owner;
-	struct owners owners;
-
-	(void)depth;
-	const int fd = name[0] == '.' || cluster_find_share(removed->cluster, name)
-			       ? -1
-			       : tree_open(root, name);
-	if (fd < 0)
-		return 0;
-	if (owners_read(fd, &owners) == 0 &&
-	    (owners.top == removed->user || owners.sessions == removed->user)) {
-		log_info("the removed site %s had the same user", name);
-		owner_change(fd, REMOVED_USER, removed->group);
-	}
-	return tree_close(fd, 0);
-}
-
-/*
- * A removed site's files must not count against the next site that gets its user. They change back
- * like any others when its section returns. Sites that share a user have no quota.
- */
-static void owner_release_removed(int root, const struct cluster *cluster, uid_t user, gid_t group)
-{
-	struct removed removed = {cluster, user, group};
-	size_t sites = 0;
-
-	for (size_t i = 0; i < cluster->share_count; i++)
-		sites += cluster->share[i].user == user;
-	if (sites == 1 && tree_walk(root, 0, &removed, release_one) < 0)
-		log_warn("look for removed sites");
-}
-
-bool owner_give(int root, const struct cluster *cluster, const char *site, uid_t user, gid_t group)
+bool owner_give(int root, const char *site, uid_t user, gid_t group)
 {
 	const int fd = tree_open(root, site);
 
 	if (fd < 0)
 		log_warn("open the directory of %s", site);
-	if (fd < 0 || tree_close(fd, owner_change(fd, user, group)) != 0)
-		return false;
-	owner_release_removed(root, cluster, user, group);
-	return true;
+	return fd >= 0 && tree_close(fd, owner_change(fd, user, group)) == 0;
 }
 
 /*
@@ -257,7 +214,7 @@ int share_owner_worker(int argc, char **argv)
 		log_warnx("expected DIRECTORY SHARE USER-ID GROUP-ID");
 		return 2;
 	}
-	worker_load(&context);
+	worker_load_only(&context, argv[2]);
 	const struct cluster_share *share = cluster_find_share(context.cluster, argv[2]);
 	if (!share)
 		return 0;
@@ -266,10 +223,8 @@ int share_owner_worker(int argc, char **argv)
 		log_warn("open %s", argv[1]);
 		return 1;
 	}
-	if (!await_turn(&context, share, root, (uid_t)user)) {
-		owner_release_removed(root, context.cluster, (uid_t)user, (gid_t)group);
+	if (!await_turn(&context, share, root, (uid_t)user))
 		return 0;
-	}
 	await_directory(root, share->name);
-	return !owner_give(root, context.cluster, share->name, (uid_t)user, (gid_t)group);
+	return !owner_give(root, share->name, (uid_t)user, (gid_t)group);
 }

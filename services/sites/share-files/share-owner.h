@@ -4,10 +4,7 @@
 
 #include "src/site/site.h"
 
-/*
- * Gives the site's directory in `root` to that user, and takes the files of removed sites from that
- * user. False after a message.
- */
-bool owner_give(int root, const struct cluster *cluster, const char *site, uid_t user, gid_t group);
+/* Gives the site's directory in `root` to that user. False after a message. */
+bool owner_give(int root, const char *site, uid_t user, gid_t group);
 
 #endif

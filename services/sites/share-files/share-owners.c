@@ -1,15 +1,18 @@
 /*
  * Worker `@share-owners DIR MARKS GROUP`. The link MARKS/SITE names the user to whom this boot has
- * given the site, so a restart looks only at new and changed sites.
+ * given the site, so a restart looks only at new and changed sites. It also takes the files of
+ * removed sites from a user that is used again (release.h).
  */
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/sites/share-files/feature.h"
 #include "services/sites/share-files/make.h"
+#include "services/sites/share-files/release.h"
 #include "services/sites/share-files/share-owner.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -20,6 +23,7 @@
 
 #define LOOK_MS 5000
 #define UNSEEN	5
+#define REMOVED ".removed" /* in MARKS */
 
 struct keeper {
 	const struct cluster *cluster;
@@ -48,6 +52,8 @@ static int forget_removed(void *owner, int marks, const char *name, int depth)
 		cluster_find_share(((struct keeper *)owner)->cluster, name);
 
 	(void)depth;
+	if (strcmp(name, REMOVED) == 0)
+		return 0;
 	return site && site_can_rest(site) ? 0 : unlinkat(marks, name, 0);
 }
 
@@ -55,7 +61,7 @@ static bool give(const struct keeper *k, const struct cluster_share *site)
 {
 	char mark[16];
 
-	if (!owner_give(k->root, k->cluster, site->name, site->user, k->group))
+	if (!owner_give(k->root, site->name, site->user, k->group))
 		return false;
 	snprintf(mark, sizeof(mark), "%u", site->user);
 	unlinkat(k->marks, site->name, 0);
@@ -108,6 +114,18 @@ int share_owners_worker(int argc, char **argv)
 	k.marks = tree_open_path(argv[2]);
 	if (k.root < 0 || k.marks < 0 || tree_walk(k.marks, 0, &k, forget_removed) < 0)
 		fatal("read %s and %s", argv[1], argv[2]);
-	for (read_marks(&k);; poll(NULL, 0, LOOK_MS))
+	mkdirat(k.marks, REMOVED, 0700);
+	struct release release = {.cluster = k.cluster,
+				  .root = k.root,
+				  .cache = tree_open(k.marks, REMOVED),
+				  .group = k.group};
+	if (release.cache < 0 || release_begin(&release) < 0)
+		fatal("look for removed sites in %s", argv[1]);
+	for (read_marks(&k);; poll(NULL, 0, LOOK_MS)) {
 		look(&k);
+		/* One node is enough. */
+		if (k.cluster->share_count > 0 &&
+		    serving_is(k.cluster->share[0].address->name, NULL))
+			release_step(&release);
+	}
 }
