@@ -189,9 +189,9 @@ bool cluster_add_word(struct parser *parser, const struct place *place, struct w
 void cluster_key_set(struct parser *parser, const struct line *line)
 {
 	const struct place place = {parser->report, parser->file, line->number, line->key};
-	char where[24];
+	char where[24] = " in ";
 
-	snprintf(where, sizeof(where), " in %s", sections[parser->section].name);
+	strncat(where, sections[parser->section].name, sizeof(where) - sizeof(" in "));
 	const struct key *key = key_find(section_keys(parser->section), line, &place, where,
 					 parser->key_line[parser->section]);
 	if (key && set_value(parser, key, &place, line))

@@ -42,12 +42,12 @@ struct rule {
 };
 
 struct compiler {
-	const char *groups;
 	int others; /* the error of all calls that no rule names; 0: they kill */
 	struct rule rule[RULES_MAX];
 	size_t count;
 	char *error;
 	size_t error_bytes;
+	const char *group_line[]; /* ends with NULL */
 };
 
 static int complain(struct compiler *compiler, const char *what, const char *word)
@@ -109,8 +109,8 @@ static int add_group(struct compiler *compiler, const char *group, int error, in
 {
 	size_t group_length = strlen(group);
 	bool found = false;
-	for (const char *line = compiler->groups; *line;
-	     line += strcspn(line, "\n"), line += *line != '\0') {
+	for (size_t i = 0; compiler->group_line[i]; i++) {
+		const char *line = compiler->group_line[i];
 		if (strncmp(line, group, group_length) != 0)
 			continue;
 		const char *p = line + group_length;
@@ -397,6 +397,21 @@ static int compile(struct compiler *compiler, const struct words *words,
 	return -1;
 }
 
+/* Counts the lines that define a group, and stores them unless `found` is NULL. */
+static size_t find_group_lines(const char *groups, const char **found)
+{
+	size_t count = 0;
+
+	for (const char *at = groups; (at = strchr(at, '@')); at++) {
+		if (at > groups && at[-1] != '\n')
+			continue;
+		if (found)
+			found[count] = at;
+		count++;
+	}
+	return count;
+}
+
 int seccomp_compile_groups(const char *groups, const struct words *words,
 			   struct seccomp_program *program, char *error, size_t error_bytes)
 {
@@ -404,12 +419,13 @@ int seccomp_compile_groups(const char *groups, const struct words *words,
 		*program = (struct seccomp_program){NULL, 0};
 	if (words->count == 0)
 		return 0;
-	struct compiler *compiler = calloc(1, sizeof(*compiler));
+	const size_t lines = find_group_lines(groups, NULL);
+	struct compiler *compiler = calloc(1, sizeof(*compiler) + (lines + 1) * sizeof(char *));
 	if (!compiler) {
 		snprintf(error, error_bytes, "out of memory");
 		return -1;
 	}
-	compiler->groups = groups;
+	find_group_lines(groups, compiler->group_line);
 	compiler->error = error;
 	compiler->error_bytes = error_bytes;
 	int result = compile(compiler, words, program);

@@ -142,6 +142,17 @@ static const char *real_blanks(struct arena *arena, const char *text, size_t *si
 	return copy;
 }
 
+/* Most lines are: printable ASCII without a quote or a comment, and no blank at either end. */
+static bool is_bare(const char *text, size_t size)
+{
+	for (size_t i = 0; i < size; i++) {
+		const unsigned char c = (unsigned char)text[i];
+		if ((c <= '\'' || c > '~') && c != ' ')
+			return false;
+	}
+	return size == 0 || (text[0] != ' ' && text[size - 1] != ' ');
+}
+
 /* The next line of the file without its comment and outer blanks. NULL: out of memory. */
 static const char *next_physical(struct lines *lines, size_t *size)
 {
@@ -152,6 +163,8 @@ static const char *next_physical(struct lines *lines, size_t *size)
 	lines->at += newline ? *size + 1 : *size;
 	lines->number++;
 
+	if (is_bare(text, *size))
+		return text;
 	text = real_blanks(lines->arena, text, size);
 	while (text && *size > 0 && blank(*text)) {
 		text++;
