@@ -44,7 +44,8 @@ def on(node: str, *words: str) -> str:
 
 def best_view(responses: Responses) -> Row:
     """That of a data node which sees the most others. Web and php nodes count only if no data node responds."""
-    return max(responses.values(), key=lambda view: ("fence" in view, sum(m["state"] == "alive" and not m["stale"] for m in view["members"])))
+    views = [response for response in responses.values() if "members" in response]
+    return max(views, key=lambda view: ("fence" in view, sum(m["state"] == "alive" and not m["stale"] for m in view["members"])))
 
 
 def state_of(member: Row) -> str:

@@ -3,7 +3,8 @@
 import contextlib
 import json
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import health
 from clusters import ClientError, Node
@@ -12,34 +13,48 @@ from transport import Transport, for_each, printable
 
 SITES_SHOWN = 4
 PROBLEMS_SHOWN = 10
+OWN_STATE = ["status", "version"]
+VIEW = ["members", "lease"]  # of the cluster
 
 
-def ask_node(transport: Transport, node: Node) -> Row:
-    responses = {}
-
-    def ask(command: str) -> None:
+def ask(transport: Transport, node: Node, commands: list[str]) -> Row:
+    def query(command: str) -> Any:
         response = transport.query(node, *command.split())
         if not health.fits(response, health.SHAPES[command]):
             raise ClientError(f"{node.name}: this client does not understand its response to `{command}`")
-        responses[command] = response
+        return response
 
     transport.connect(node)
-    for future in for_each(["status", "version", "members", "lease", *["fence"] * (node.role == "data")], ask):
-        future.result()
-    if node.role == "data" and (responses["fence"]["may_write"] or not responses["fence"]["peer"]):  # otherwise the filesystem blocks
+    return {command: future.result() for future, command in for_each(commands, query).items()}
+
+
+def ask_node(transport: Transport, node: Node) -> Row:
+    if node.role != "data":
+        return ask(transport, node, OWN_STATE)
+    responses = ask(transport, node, [*OWN_STATE, *VIEW, "fence"])
+    if responses["fence"]["may_write"] or not responses["fence"]["peer"]:  # otherwise the filesystem blocks
         with contextlib.suppress(ClientError):
-            ask("site list")
+            responses |= ask(transport, node, ["site list"])
     return responses
 
 
 def gather(transport: Transport) -> Row:
-    responses, errors = {}, {}
-    for future, node in for_each(transport.cluster.vms, lambda node: ask_node(transport, node)).items():
-        try:
-            responses[node.name] = future.result()
-        except ClientError as error:
-            errors[node.name] = str(error)
-    return {"cluster": transport.cluster.name, **health.judge(responses, errors)}
+    """Each command costs a node three processes. So web and php nodes are asked for their view only if no data node responds."""
+    errors = {}
+
+    def collect(nodes: list[Node], request: Callable[[Node], Row]) -> dict[Node, Row]:
+        responses = {}
+        for future, node in for_each(nodes, request).items():
+            try:
+                responses[node] = future.result()
+            except ClientError as error:
+                errors[node.name] = str(error)
+        return responses
+
+    rows = collect(transport.cluster.vms, lambda node: ask_node(transport, node))
+    if not any(node.role == "data" for node in rows):
+        rows = {node: rows[node] | view for node, view in collect(list(rows), lambda node: ask(transport, node, VIEW)).items()}
+    return {"cluster": transport.cluster.name, **health.judge({node.name: row for node, row in rows.items()}, errors)}
 
 
 def table(rows: list[Row], **headings: str) -> Iterator[str]:

@@ -189,7 +189,7 @@ static int authorize_and_run(struct request *request, size_t others)
 	char why[128];
 
 	/* For each command: a connection can be older than the cluster file. */
-	worker_load(&context);
+	worker_load_only(&context, NULL);
 	const struct operator_key *key = operator_find(context.cluster, request->session.forced);
 	const bool valid = parse(request);
 	log_command(request, key);
