@@ -371,3 +371,27 @@ enum worker_order worker_wait(struct worker_context *context, int signals, int m
 		worker_reload(context);
 	return order;
 }
+
+int worker_reload_signal(void)
+{
+	const int fd = wait_for_signals((const int[]){SIGHUP}, 1);
+
+	if (fd < 0)
+		exit(1);
+	return fd;
+}
+
+const struct cluster *worker_pause(struct worker_context *context, int reload_signal, int ms)
+{
+	const struct cluster *before = context->cluster;
+
+	worker_wait(context, reload_signal, ms);
+	return context->cluster == before ? NULL : before;
+}
+
+bool worker_reload_is_due(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1;
+}

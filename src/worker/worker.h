@@ -85,4 +85,11 @@ enum worker_order worker_order(int signals);
 /* Waits at most that long for an order, and carries out a reload. */
 enum worker_order worker_wait(struct worker_context *context, int signals, int ms);
 
+/* For a worker that SIGTERM may end anywhere: a descriptor for SIGHUP alone. Exits on failure. */
+int worker_reload_signal(void);
+/* Like worker_wait(). Returns the previous cluster if there is a new one, else NULL. */
+const struct cluster *worker_pause(struct worker_context *context, int reload_signal, int ms);
+/* For long work: whether a SIGHUP waits. */
+bool worker_reload_is_due(void);
+
 #endif

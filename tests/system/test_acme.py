@@ -87,6 +87,26 @@ def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path
 
 @needs_tls
 @needs_authority
+def test_a_change_of_one_site_repeats_no_refused_order_of_another(tmp_path):
+    """Each new customer once cost an order for every site whose DNS had not moved yet."""
+    s = secure_site({})
+    files, lines = trusted_authority(s, tmp_path)
+    with s, authority(s, tmp_path, files, domainBlocklist=["a.example", "b.example"]):
+        def orders(site):
+            return whole_log(s, "certificates").count(f"{site}: asking https")
+
+        s.wait_state("lighttpd", "ready")
+        change_cluster(s, top=lines)
+        assert s.ctl("reload").returncode == 0
+        await_alarm(s, "a.example: the authority gave no certificate")
+        change_cluster(s, b="names = shop.example")
+        assert s.ctl("reload").returncode == 0
+        wait_for("the second site's next order", lambda: orders("b.example") == 2)
+        assert orders("a.example") == 1
+
+
+@needs_tls
+@needs_authority
 def test_an_account_is_bound_to_an_external_one(tmp_path):
     s = secure_site({})
     files, lines = trusted_authority(s, tmp_path)

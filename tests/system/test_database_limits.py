@@ -3,6 +3,8 @@
 import contextlib
 import os
 import pathlib
+import re
+import signal
 import socket
 import threading
 
@@ -192,6 +194,23 @@ def test_the_account_of_a_removed_site_has_limits_too(server):
     server.await_alarm("gone_example is over database-size (80M) and cannot write")
     assert server.as_root("SELECT Insert_priv FROM mysql.db WHERE User = 'gone_example'") == "N"
     large.unlink()
+
+
+def test_a_site_that_is_added_changed_and_removed_gets_its_limits_by_a_reload(server):
+    path = server.where / "cluster.conf"
+    text = path.read_text()
+
+    def expect_connections(count):
+        wait_for(f"{count} connections", lambda: re.search(rf"MAX_USER_CONNECTIONS {count}\b", server.as_root("SHOW GRANTS FOR late_example")))
+
+    server.as_root(r"CREATE DATABASE late_example; CREATE USER late_example; GRANT ALL ON `late\_example`.* TO late_example")
+    expect_connections(100)  # the watcher knows the account before the site
+    for count in (7, 9, None):
+        section = f"[share late.example]\naddress = nfs\nuser = 1500\ndatabase = yes\ndatabase-connections = {count}\n" if count else ""
+        path.write_text(text.replace("[share ", section + "[share ", 1))
+        server.watcher.send_signal(signal.SIGHUP)
+        expect_connections(count or 100)
+    assert re.search(r"MAX_USER_CONNECTIONS 3\b", server.ask("many.example", "SHOW GRANTS"))
 
 
 def test_connections_that_never_log_in_are_closed(server):

@@ -148,6 +148,21 @@ def test_no_message_holds_up_another_site(tmp_path):
 
 
 @needs_relay
+def test_a_change_of_one_site_does_not_disturb_the_message_of_another(tmp_path):
+    with data_node({"a": ["slow"], "b": ["first", "second"]}, b="mail = 1") as s, relay(s, tmp_path):
+        before = s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("the relay to hang", lambda: "000.try" in shell(s, "ls /srv/a.example/.mail"))
+            wait_for("the limit", lambda: "b.example is at its hourly limit" in s.ctl("why").stdout)
+            path = pathlib.Path(s.config, "cluster.conf")
+            first = "[share new.example]\naddress = nfs-a\nuser = 1077\n[share a.example]"
+            path.write_text(path.read_text("utf-8").replace("mail = 1", "mail = 2").replace("[share a.example]", first), "utf-8")
+            assert s.ctl("reload").returncode == 0
+            wait_for("the new limit", lambda: [to for to, _ in delivered(tmp_path)] == ["first", "second"])
+            assert "000.try" in shell(s, "ls /srv/a.example/.mail") and s.status("mail")["pid"] == before["pid"]
+
+
+@needs_relay
 def test_nothing_in_a_queue_misleads_the_service(tmp_path):
     """It has more rights than the site that fills the folder."""
     with data_node({"a": ["last"]}) as s, relay(s, tmp_path):
@@ -182,7 +197,7 @@ def test_a_queue_that_cannot_be_worked_off_is_an_alarm(tmp_path):
 
 @needs_relay
 def test_the_hourly_limit_outlasts_the_process(tmp_path):
-    """Any site's change restarts the service. After a takeover it is another process too, with the same disk."""
+    """After a takeover it is another process, with the same disk."""
     with data_node({"a": ["nobody", "one", "two", "three"], "b": ["busy"] * 30}, a="mail = 2", b="mail = 3") as s, relay(s, tmp_path):
         before = s.wait_state("mail", "ready")
         with serve(s, "nfs-a"):
@@ -192,7 +207,7 @@ def test_the_hourly_limit_outlasts_the_process(tmp_path):
             wait_for("the other site's attempts", lambda: whole_log(s, "mail").count("to busy@") >= 6)
             assert whole_log(s, "mail").count("to busy@") == 6
             change_cluster(s, b="mail-from = web@b.example")
-            assert s.ctl("reload").returncode == 0
+            assert s.ctl("reload").returncode == 0 and s.ctl("restart", "mail").returncode == 0
             wait_for("a new process", lambda: s.status("mail")["starts"] > before["starts"])
             await_status(s, "0 taken, 0 refused, 32 wait")
             assert "mail: a.example is at its hourly limit" in s.ctl("why").stdout

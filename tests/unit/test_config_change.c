@@ -231,15 +231,14 @@ static void a_site_is_nobody_elses_business(void **state)
 		const char *top, *before, *after; /* lines of the file, and of the section */
 		const char *data, *php, *web;
 	} row[] = {
-		{"", "", SITE, "+share-owner@c.example ~certificates",
+		{"", "", SITE, "+share-owner@c.example",
 		 "+share@c.example +php-cgi@c.example +command@c.example",
 		 "+share@c.example +access-log@c.example"},
-		{"", SITE, "", "~certificates -share-owner@c.example",
+		{"", SITE, "", "-share-owner@c.example",
 		 "-share@c.example -php-cgi@c.example -command@c.example",
 		 "-share@c.example -access-log@c.example"},
-		{"", SITE, SITE "names = d.example\n", "~certificates", "", ""},
-		{"", SITE, SITE "redirect = /a /b\nredirect = e.example c.example\n",
-		 "~certificates", "", ""},
+		{"", SITE, SITE "names = d.example\n", "", "", ""},
+		{"", SITE, SITE "redirect = /a /b\nredirect = e.example c.example\n", "", "", ""},
 		{"", SITE,
 		 SITE "rewrite = front-controller\nroot = /public\nclosed = /x\nno-php = /y\n"
 		      "cache = 1h\nhttps = redirect\nhsts = 30\nheader = X-A: b\n",

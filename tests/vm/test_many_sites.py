@@ -154,7 +154,9 @@ def test_a_new_site_restarts_nothing_of_another(many, ssh, tmp_path):
     (tmp_path / "cluster.conf").write_text(many.applied)
     (tmp_path / "sites").mkdir()
     (tmp_path / "sites/new.conf").write_text(recipe.small_sites(SITES, SITES + 1))
-    assert "of memory" not in many.demo("apply", str(tmp_path)).stdout
+    done = many.demo("apply", str(tmp_path))
+    said = done.stdout + done.stderr
+    assert "of memory" not in done.stdout and "reloaded certificates" in said and "restarted" not in said, said
     wait_for("the new site", lambda: serves(many, SITES))
     assert processes() == before
 

@@ -125,9 +125,10 @@ static bool print_metrics(FILE *out, const char *run, const struct cluster *clus
 static int serve(void *owner, int fd, size_t others)
 {
 	static struct buffer body;
-	const struct worker_context *context = owner;
+	struct worker_context context;
 	char request[8192] = "";
 
+	(void)owner;
 	if (others >= CLIENTS_MAX)
 		return 1;
 	alarm(CLIENT_S);
@@ -137,7 +138,8 @@ static int serve(void *owner, int fd, size_t others)
 			return 1;
 		used += (size_t)n;
 	}
-	const bool good = print_metrics(buffer_begin(&body), NULL, context->cluster);
+	worker_load(&context);
+	const bool good = print_metrics(buffer_begin(&body), NULL, context.cluster);
 	buffer_end(&body);
 	dprintf(fd,
 		"HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4\r\nContent-Length: "
@@ -148,12 +150,9 @@ static int serve(void *owner, int fd, size_t others)
 
 int metrics_worker(int argc, char **argv)
 {
-	struct worker_context context;
-
 	(void)argc;
 	(void)argv;
-	worker_load(&context);
-	clients_serve(serve, &context);
+	clients_serve(serve, NULL);
 }
 
 int cmd_metrics(int argc, char **argv)

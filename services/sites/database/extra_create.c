@@ -164,10 +164,11 @@ _Noreturn void extra_create_all(const char *socket)
 	struct worker_context context;
 
 	worker_await_start();
+	const int reload = worker_reload_signal();
 	worker_ready();
 	sleep(stood_by ? TAKEOVER_S : 0);
 	worker_load(&context);
-	for (int rounds = 0;; rounds++) {
+	for (int rounds = 0;;) {
 		struct round r = {0};
 		const bool good = run_round(&r, socket, context.cluster);
 		/* The first round may meet a server that is ending. */
@@ -176,11 +177,13 @@ _Noreturn void extra_create_all(const char *socket)
 				? r.alarm
 				: "database: the extra databases are not all made: see the log",
 			false);
-		if (good && !r.waits && !*r.alarm)
-			break;
-		sleep(good && r.waits && rounds < 60 ? 1 : RETRY_S);
+		const bool complete = good && !r.waits && !*r.alarm;
+		const int pause_s = good && r.waits && rounds < 60 ? 1 : RETRY_S;
+		worker_status("%s", complete ? "complete" : "");
+		rounds++;
+		if (worker_pause(&context, reload, complete ? -1 : pause_s * 1000)) {
+			worker_status("%s", "");
+			rounds = 0;
+		}
 	}
-	worker_status("complete");
-	for (;;)
-		pause();
 }

@@ -161,6 +161,23 @@ static void read_account(struct server_view *view, const char *line, bool found[
 	add_extra(view, site, database);
 }
 
+/* The account may be watched already: it was made before the reload, or the site has returned. */
+static void name_site(struct server_view *view, struct watched_site *site,
+		      const struct server_names *names)
+{
+	char name[DATABASE_NAME_BYTES] = "";
+
+	name_choose(site->share->name, true, names, name);
+	struct watched_site *account = *name ? site_called(view, name) : NULL;
+	if (!account || account->share) {
+		memcpy(site->name, name, sizeof(name));
+		return;
+	}
+	account->share = site->share;
+	account->limits = site->limits;
+	site->share = NULL;
+}
+
 static int find_names(struct client *client, int stop, struct server_view *view)
 {
 	struct server_names names = {0};
@@ -176,7 +193,7 @@ static int find_names(struct client *client, int stop, struct server_view *view)
 	for (size_t i = 0; answered > 0 && i < view->site_count; i++) {
 		struct watched_site *site = &view->site[i];
 		if (!*site->name && site->share)
-			name_choose(site->share->name, true, &names, site->name);
+			name_site(view, site, &names);
 	}
 	server_names_free(&names);
 	return answered;

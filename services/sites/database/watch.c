@@ -20,6 +20,7 @@
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -46,9 +47,9 @@ static const struct {
 
 struct watcher {
 	const char *socket, *directory;
-	int signals;
+	int signals, reload;
 	struct client client;
-	const struct cluster *cluster;
+	struct worker_context context;
 	struct visits visits;
 	uint64_t visits_ms;
 	struct server_view view;
@@ -249,12 +250,12 @@ static void plan_visits(struct watcher *w)
 	if (w->view.now_ms < w->visits_ms + VISITS_MS)
 		return;
 	w->visits_ms = w->view.now_ms;
-	visits_plan(&w->visits, w->cluster, UNSEEN);
+	visits_plan(&w->visits, w->context.cluster, UNSEEN);
 	for (size_t i = 0; i < w->view.site_count; i++) {
 		struct watched_site *site = &w->view.site[i];
 		/* One that has lost privileges must not get them back unmeasured. */
 		site->rests = site->share && site->granted == MAY_ALL &&
-			      !w->visits.due[site->share - w->cluster->share];
+			      !w->visits.due[site->share - w->context.cluster->share];
 	}
 }
 
@@ -308,6 +309,52 @@ static int pause_ms(const struct server_view *view)
 	return view->disk == DISK_WELL ? IDLE_MS : BUSY_MS;
 }
 
+/* Each site keeps its place in the view, and so what was measured and lent. */
+static void take_sites(struct watcher *w)
+{
+	const struct cluster *cluster = w->context.cluster;
+	struct server_view *view = &w->view;
+	bool watched[CLUSTER_SHARES_MAX] = {false};
+	struct sysinfo machine;
+	struct statvfs disk;
+
+	if (statvfs(w->directory, &disk) < 0 || sysinfo(&machine) < 0)
+		fatal("measure %s and the memory", w->directory);
+	for (struct watched_site *site = view->site; site < view->site + view->site_count; site++) {
+		const struct cluster_share *share =
+			site->share ? cluster_find_share(cluster, site->share->name) : NULL;
+		if (share && share->digest != site->share->digest)
+			memset(site->excess_until_ms, 0, sizeof(site->excess_until_ms));
+		site->share = share && database_site(share)->enabled ? share : NULL;
+		if (site->share)
+			watched[share - cluster->share] = true;
+	}
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		if (watched[i] || !database_site(&cluster->share[i])->enabled)
+			continue;
+		if (view->site_count == WATCHED_MAX)
+			fatalx("has seen %d accounts: starting again", WATCHED_MAX);
+		view->site[view->site_count++] = (struct watched_site){.share = &cluster->share[i]};
+	}
+	const uint64_t size = (uint64_t)disk.f_blocks * disk.f_frsize,
+		       memory = (uint64_t)machine.totalram * machine.mem_unit;
+	view->default_limits = limits_of(cluster, &(struct cluster_share){0}, size, memory);
+	for (struct watched_site *site = view->site; site < view->site + view->site_count; site++)
+		site->limits = site->share ? limits_of(cluster, site->share, size, memory)
+					   : view->default_limits;
+	w->has_allowances = false;
+}
+
+static void reload_if_due(struct watcher *w)
+{
+	const struct cluster *before = worker_pause(&w->context, w->reload, 0);
+
+	if (!before)
+		return;
+	SITES_CARRY(before, w->context.cluster, w->visits.seen);
+	take_sites(w);
+}
+
 /* One connection, to its end: 0 if told to stop. */
 static int watch_server(struct watcher *w)
 {
@@ -315,38 +362,13 @@ static int watch_server(struct watcher *w)
 		return -1;
 	fputs("SET NAMES utf8mb4, lock_wait_timeout = 2;\nDELIMITER //\n", w->client.to);
 	w->program_bytes = 0; /* so the accounts are read again */
-	while (look(w) > 0 && !is_stopped(w->signals, pause_ms(&w->view)))
-		;
+	do
+		reload_if_due(w);
+	while (look(w) > 0 && !is_stopped(w->signals, pause_ms(&w->view)));
 	/* The server waits for this at its own end, and the next server for that. */
 	kill(w->client.pid, SIGKILL);
 	client_close(&w->client);
 	return is_stopped(w->signals, 0) ? 0 : -1;
-}
-
-static int load_sites(struct watcher *w)
-{
-	struct worker_context context;
-	struct sysinfo machine;
-	struct statvfs disk;
-
-	worker_load(&context);
-	w->cluster = context.cluster;
-	if (statvfs(w->directory, &disk) < 0 || sysinfo(&machine) < 0) {
-		log_warn("measure %s and the memory", w->directory);
-		return -1;
-	}
-	const uint64_t size = (uint64_t)disk.f_blocks * disk.f_frsize,
-		       memory = (uint64_t)machine.totalram * machine.mem_unit;
-	w->view.default_limits =
-		limits_of(context.cluster, &(struct cluster_share){0}, size, memory);
-	for (size_t i = 0; i < context.cluster->share_count; i++) {
-		const struct cluster_share *share = &context.cluster->share[i];
-		if (database_site(share)->enabled)
-			w->view.site[w->view.site_count++] = (struct watched_site){
-				.share = share,
-				.limits = limits_of(context.cluster, share, size, memory)};
-	}
-	return 0;
 }
 
 int watch(const char *socket, const char *directory)
@@ -360,11 +382,12 @@ int watch(const char *socket, const char *directory)
 	w.signals = worker_stop_signals();
 	if (w.signals < 0)
 		return -1;
+	w.reload = worker_reload_signal();
 	worker_ready();
 	if (stood_by && is_stopped(w.signals, TAKEOVER_MS))
 		return 0;
-	if (load_sites(&w) < 0)
-		return -1;
+	worker_load(&w.context);
+	take_sites(&w);
 	/* What fails here is tried again here: the address does not move for it. */
 	while (watch_server(&w) < 0 && !is_stopped(w.signals, IDLE_MS))
 		set_alarm(&w, "database: the sites' limits are not enforced: the server does not "

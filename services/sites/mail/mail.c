@@ -31,6 +31,7 @@
 #include "src/service/notify_message.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -60,6 +61,7 @@ struct mailer {
 	const struct cluster *cluster;
 	char password[MAIL_PASSWORD_BYTES];
 	int root, signals;
+	enum worker_order order; /* that waits */
 	uint64_t started_ms;
 	struct site site[CLUSTER_SHARES_MAX];
 	struct visits visits;
@@ -302,8 +304,8 @@ static void publish(const struct mailer *mailer)
 
 /* ---- the main loop */
 
-/* Until a turn ends, or that time. False: the service is to stop. */
-static bool await_turns(struct mailer *mailer, uint64_t until_ms)
+/* Until a turn ends, an order comes, or that time. */
+static void await_turns(struct mailer *mailer, uint64_t until_ms)
 {
 	const uint64_t now_ms = loop_now_ms();
 	struct pollfd wait[TURNS_MAX + 1];
@@ -320,14 +322,16 @@ static bool await_turns(struct mailer *mailer, uint64_t until_ms)
 	for (size_t i = 0; i < count; i++)
 		if (wait[i].revents)
 			finish_turn(mailer, running[i]);
-	return worker_order(mailer->signals) != WORKER_STOP;
+	const enum worker_order order = worker_order(mailer->signals);
+	mailer->order = MAX(mailer->order, order);
 }
 
+/* Until a stop or a reload. */
 static void run(struct mailer *mailer)
 {
 	uint64_t pass_ms = 0;
 
-	do {
+	while (mailer->order == WORKER_NO_ORDER) {
 		if (loop_now_ms() >= pass_ms) {
 			find_changed_queues(mailer);
 			pass_ms = loop_now_ms() + PASS_MS;
@@ -335,14 +339,38 @@ static void run(struct mailer *mailer)
 		start_turns(mailer);
 		send_status(mailer);
 		publish(mailer);
-	} while (await_turns(mailer, pass_ms));
+		await_turns(mailer, pass_ms);
+	}
+}
 
-	/* Each finishes its present message, which would else be sent twice. */
+static bool must_end(const struct site *site, const struct cluster *next)
+{
+	return site->pid > 0 && !(next && site_unchanged_in(next, site->config));
+}
+
+/* Of the sites that `next` changes or removes; NULL: of all. Each turn finishes its present message,
+ * which would else be sent twice. */
+static void end_turns(struct mailer *mailer, const struct cluster *next)
+{
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
-		if (mailer->site[i].pid > 0)
+		if (must_end(&mailer->site[i], next))
 			kill(mailer->site[i].pid, SIGTERM);
-	while (mailer->running > 0)
-		await_turns(mailer, loop_now_ms() + PASS_MS);
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		while (must_end(&mailer->site[i], next))
+			await_turns(mailer, loop_now_ms() + PASS_MS);
+}
+
+static void take_sites(struct mailer *mailer, const struct cluster *next)
+{
+	if (mailer->cluster) {
+		end_turns(mailer, next);
+		SITES_CARRY(mailer->cluster, next, mailer->site);
+		SITES_CARRY(mailer->cluster, next, mailer->visits.seen);
+	}
+	mailer->cluster = next;
+	mailer->next = 0;
+	for (size_t i = 0; i < next->share_count; i++)
+		mailer->site[i].config = &next->share[i];
 }
 
 /* A service file that does not pass the password has to allow reading node.conf. */
@@ -390,7 +418,7 @@ int mail_worker(int argc, char **argv)
 		return 2;
 	}
 	worker_load(&context);
-	mailer.cluster = context.cluster;
+	take_sites(&mailer, context.cluster);
 	if (!mail_relay(mailer.cluster)->url) {
 		log_warnx("found no mail-relay in cluster.conf, expected one");
 		return 1;
@@ -398,12 +426,19 @@ int mail_worker(int argc, char **argv)
 	load_password(&mailer);
 	mailer.root = open_root(argv[1]);
 	mailer.started_ms = clock_now_ms(CLOCK_REALTIME);
-	mailer.signals = worker_stop_signals();
+	mailer.signals = worker_signals();
 	if (mailer.signals < 0)
 		return 1;
 	signal(SIGPIPE, SIG_IGN);
-	for (size_t i = 0; i < mailer.cluster->share_count; i++)
-		mailer.site[i].config = &mailer.cluster->share[i];
-	run(&mailer);
+	worker_ready();
+	for (run(&mailer); mailer.order == WORKER_RELOAD; run(&mailer)) {
+		mailer.order = WORKER_NO_ORDER;
+		if (!worker_reload(&context))
+			continue;
+		if (!mail_relay(context.cluster)->url)
+			break; /* a later change, for which the service is being stopped */
+		take_sites(&mailer, context.cluster);
+	}
+	end_turns(&mailer, NULL);
 	return 0;
 }

@@ -30,6 +30,7 @@
 #include "src/base/loop.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/site/visits.h"
 
@@ -180,9 +181,14 @@ static void forget_after_jump(time_t now)
 	offset_s = offset_now_s;
 }
 
-static void look_at_all(const struct worker_context *context, const char *root, uint8_t *passes)
+struct site_plan {
+	uint8_t passes; /* that will look at the site */
+	uint8_t rest_hours;
+};
+
+static void look_at_all(const struct worker_context *context, const char *root,
+			struct site_plan *plan)
 {
-	static uint8_t rest_hours[CLUSTER_SHARES_MAX];
 	const struct session_clock clock = {.now = time(NULL), .right = clock_is_right()};
 	int root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -192,11 +198,12 @@ static void look_at_all(const struct worker_context *context, const char *root, 
 	}
 	forget_after_jump(clock.now);
 	for (size_t i = 0; i < context->cluster->share_count; i++)
-		if (rest_hours[i] > 0) {
-			rest_hours[i]--;
-		} else if (passes[i] > 0) {
-			passes[i]--;
-			rest_hours[i] = look_at_share(&context->cluster->share[i], root_fd, clock);
+		if (plan[i].rest_hours > 0) {
+			plan[i].rest_hours--;
+		} else if (plan[i].passes > 0) {
+			plan[i].passes--;
+			plan[i].rest_hours =
+				look_at_share(&context->cluster->share[i], root_fd, clock);
 		}
 	close(root_fd);
 }
@@ -204,21 +211,26 @@ static void look_at_all(const struct worker_context *context, const char *root, 
 int old_sessions_worker(int argc, char **argv)
 {
 	static struct visits visits;
-	static uint8_t passes[CLUSTER_SHARES_MAX]; /* that will look at the site */
+	static struct site_plan plan[CLUSTER_SHARES_MAX];
 	struct worker_context context;
 
 	if (argc != 2 || argv[1][0] != '/') {
 		log_warnx("expected DIRECTORY");
 		return 2;
 	}
+	const int reload = worker_reload_signal();
+	worker_ready();
 	worker_load(&context);
 	for (unsigned minute = 0;; minute++) {
 		poll(NULL, 0, MINUTE_MS); /* a node that has just started has better things to do */
+		const struct cluster *before = worker_pause(&context, reload, 0);
+		if (before)
+			SITES_CARRY(before, context.cluster, plan);
 		visits_plan(&visits, context.cluster, 0);
 		for (size_t i = 0; i < context.cluster->share_count; i++)
 			if (visits.due[i])
-				passes[i] = PASSES_AFTER_USE;
+				plan[i].passes = PASSES_AFTER_USE;
 		if (minute % 60 == 0)
-			look_at_all(&context, argv[1], passes);
+			look_at_all(&context, argv[1], plan);
 	}
 }

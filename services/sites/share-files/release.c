@@ -79,8 +79,11 @@ static int note_removed(void *owner, int root, const char *name, int depth)
 	return 0;
 }
 
-int release_begin(struct release *release)
+int release_begin(struct release *release, const struct cluster *cluster)
 {
+	arena_free(&release->arena);
+	release->pending = NULL;
+	release->cluster = cluster;
 	if (tree_walk(release->cache, 0, release, forget_returned) < 0)
 		return -1;
 	return tree_walk(release->root, 0, release, note_removed);

@@ -12,17 +12,17 @@
 #include "src/site/site.h"
 
 struct release {
-	const struct cluster *cluster;
 	int root, cache; /* directories */
 	gid_t group;
 	/* All zero at first. */
+	const struct cluster *cluster;
 	struct arena arena;
 	struct removed_site *pending;
 };
 
-/* Lists the removed sites. Call it at once: a directory that appears later may be a site of a newer
- * cluster file. -1 with errno. */
-int release_begin(struct release *release);
+/* Lists the removed sites. Call it as soon as the cluster file is read: a directory that appears
+ * later may be a site of a newer one. -1 with errno. */
+int release_begin(struct release *release, const struct cluster *cluster);
 /* Does some of the work that is left. */
 void release_step(struct release *release);
 

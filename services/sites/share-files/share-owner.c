@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -88,6 +89,11 @@ static void change_below(struct change *change, int fd, int depth)
 
 static int change_entry(void *change, int fd, const char *name, int depth)
 {
+	/* The new settings may undo this change. The next process takes up what is left. */
+	if (worker_reload_is_due()) {
+		log_info("the sites have changed meanwhile: starting again");
+		exit(0);
+	}
 	if (depth == 0 && strcmp(name, SESSIONS) == 0)
 		return 0;
 	const int below = change_one(change, fd, name);

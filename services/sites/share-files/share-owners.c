@@ -1,10 +1,10 @@
 /*
  * Worker `@share-owners DIR MARKS GROUP`. The link MARKS/SITE names the user to whom this boot has
- * given the site, so a restart looks only at new and changed sites. It also takes the files of
+ * given the site, so a reload looks only at new and changed sites. It also takes the files of
  * removed sites from a user that is used again (release.h).
  */
+#include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -97,6 +97,11 @@ static void look(struct keeper *k)
 			make_ask(cluster->address[i].name);
 }
 
+static bool serves_first_site(const struct cluster *cluster)
+{
+	return cluster->share_count > 0 && serving_is(cluster->share[0].address->name, NULL);
+}
+
 int share_owners_worker(int argc, char **argv)
 {
 	static struct keeper k;
@@ -107,25 +112,26 @@ int share_owners_worker(int argc, char **argv)
 		log_warnx("expected DIRECTORY MARKS GROUP-ID");
 		return 2;
 	}
+	const int reload = worker_reload_signal();
+	worker_ready();
 	worker_load(&context);
-	k.cluster = context.cluster;
 	k.group = (gid_t)group;
 	k.root = tree_open_path(argv[1]);
 	k.marks = tree_open_path(argv[2]);
-	if (k.root < 0 || k.marks < 0 || tree_walk(k.marks, 0, &k, forget_removed) < 0)
-		fatal("read %s and %s", argv[1], argv[2]);
-	mkdirat(k.marks, REMOVED, 0700);
-	struct release release = {.cluster = k.cluster,
-				  .root = k.root,
-				  .cache = tree_open(k.marks, REMOVED),
-				  .group = k.group};
-	if (release.cache < 0 || release_begin(&release) < 0)
-		fatal("look for removed sites in %s", argv[1]);
-	for (read_marks(&k);; poll(NULL, 0, LOOK_MS)) {
-		look(&k);
-		/* One node is enough. */
-		if (k.cluster->share_count > 0 &&
-		    serving_is(k.cluster->share[0].address->name, NULL))
-			release_step(&release);
+	if (k.root < 0 || k.marks < 0 || (mkdirat(k.marks, REMOVED, 0700) < 0 && errno != EEXIST))
+		fatal("open %s and %s", argv[1], argv[2]);
+	struct release release = {
+		.root = k.root, .cache = tree_open(k.marks, REMOVED), .group = k.group};
+	for (;;) {
+		k.cluster = context.cluster;
+		if (tree_walk(k.marks, 0, &k, forget_removed) < 0 ||
+		    release_begin(&release, k.cluster) < 0)
+			fatal("read %s and %s", argv[1], argv[2]);
+		read_marks(&k);
+		do {
+			look(&k);
+			if (serves_first_site(k.cluster)) /* one node is enough */
+				release_step(&release);
+		} while (!worker_pause(&context, reload, LOOK_MS));
 	}
 }

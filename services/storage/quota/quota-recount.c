@@ -16,6 +16,7 @@
 #include "services/storage/quota/correction.h"
 #include "services/storage/quota/feature.h"
 #include "src/base/log.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/site/visits.h"
 
@@ -113,14 +114,20 @@ static bool is_negative(uint32_t user)
 	return read_usage(user, &usage) == 0 && (usage.bytes < 0 || usage.files < 0);
 }
 
-static _Noreturn void watch(const struct cluster *cluster, const char *directory)
+static _Noreturn void watch(struct worker_context *context, const char *directory)
 {
 	static struct visits visits;
 	static bool was_negative[CLUSTER_SHARES_MAX];
+	const int reload = worker_reload_signal();
 
+	worker_ready();
 	for (;;) {
 		bool stays_negative = false;
 		poll(NULL, 0, EXCHANGE_MS);
+		const struct cluster *before = worker_pause(context, reload, 0);
+		const struct cluster *cluster = context->cluster;
+		if (before)
+			SITES_CARRY(before, cluster, was_negative);
 		visits_plan(&visits, cluster, 0);
 		for (size_t i = 0; i < cluster->share_count; i++) {
 			const bool negative = (visits.due[i] || was_negative[i]) &&
@@ -150,7 +157,7 @@ int quota_recount_worker(int argc, char **argv)
 	}
 	worker_load(&context);
 	if (strcmp(argv[1], "watch") == 0)
-		watch(context.cluster, argv[2]);
+		watch(&context, argv[2]);
 	if (recount_sites(context.cluster, argv[2], true) < 0)
 		return 1;
 	log_info("the usage of all sites is exact");

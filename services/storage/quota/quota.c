@@ -4,7 +4,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +20,7 @@
 #include "src/site/owners.h"
 #include "src/site/serving.h"
 #include "src/site/staging.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -175,7 +175,7 @@ static void visit(const struct cluster_share *share, struct site *site)
 	site->old_owner_looks = has_old_owner(share) ? site->old_owner_looks + 1 : 0;
 }
 
-/* What the last process knew. A resting site whose quota has changed since is visited at once. */
+/* What the last look found. A resting site whose quota has changed since is visited at once. */
 static void recall(const struct cluster *cluster, struct site *site, struct visits *visits)
 {
 	FILE *table = fopen(TABLE_FILE, "re");
@@ -186,7 +186,7 @@ static void recall(const struct cluster *cluster, struct site *site, struct visi
 		return;
 	while (table_get(table, name, &usage)) {
 		const struct cluster_share *share = cluster_find_share(cluster, name);
-		if (!share || !site_can_rest(share))
+		if (!share || !site_can_rest(share) || site[share - cluster->share].known)
 			continue;
 		site[share - cluster->share] = (struct site){.usage = usage, .known = true};
 		visits->seen[share - cluster->share] = true;
@@ -254,7 +254,7 @@ static bool has_quotas(const struct cluster *cluster)
 
 /* A filesystem of an earlier release goes on as it was, until the first data node is the first to
  * have it mounted (services/storage/ocfs2/upgrade.h). */
-static void wait_without(const struct worker_context *context)
+static void wait_without(struct worker_context *context, int reload)
 {
 	const struct cluster_node *self = context->self, *peer = context->peer;
 	const bool is_first = peer && self->id < peer->id;
@@ -266,11 +266,10 @@ static void wait_without(const struct worker_context *context)
 			 is_first ? peer->name : self->name, is_first ? self->name : peer->name);
 	snprintf(text, sizeof(text), "quota: the filesystem does not count yet what sites fill: %s",
 		 way);
-	if (has_quotas(context->cluster))
-		worker_alarm(text, false);
-	worker_ready();
-	for (;;)
-		pause();
+	for (;; worker_pause(context, reload, -1)) {
+		worker_alarm(has_quotas(context->cluster) ? text : "", false);
+		worker_ready();
+	}
 }
 
 int quota_worker(int argc, char **argv)
@@ -284,10 +283,11 @@ int quota_worker(int argc, char **argv)
 		log_warnx("expected no arguments");
 		return 2;
 	}
+	const int reload = worker_reload_signal();
 	worker_load(&context);
 	if (limits_turn_on(DRBD_DEVICE) < 0) {
 		if (errno == ESRCH)
-			wait_without(&context);
+			wait_without(&context, reload);
 		log_warn("turn quotas on");
 		return 1;
 	}
@@ -295,7 +295,12 @@ int quota_worker(int argc, char **argv)
 	look(context.cluster, site, &visits);
 	worker_ready();
 	for (;;) {
-		poll(NULL, 0, LOOK_MS);
+		const struct cluster *before = worker_pause(&context, reload, LOOK_MS);
+		if (before) {
+			SITES_CARRY(before, context.cluster, site);
+			SITES_CARRY(before, context.cluster, visits.seen);
+			recall(context.cluster, site, &visits);
+		}
 		look(context.cluster, site, &visits);
 	}
 }

@@ -31,6 +31,7 @@
 #include "src/base/loop.h"
 #include "src/cli/client.h"
 #include "src/service/notify_message.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "services/web/certificates/pace.h"
@@ -472,12 +473,16 @@ static void tend_all(struct keeper *keeper)
 	for (size_t i = 0; i < cluster->share_count; i++)
 		tend(keeper, &cluster->share[i], false);
 	for (size_t i = 0; keeper->authority && i < cluster->share_count; i++)
-		if (!site_can_rest(&cluster->share[i]))
+		if (!site_can_rest(&cluster->share[i]) && !worker_reload_is_due())
 			tend(keeper, &cluster->share[i], true);
 	/* The newest first: its owner is waiting. */
 	for (size_t i = cluster->share_count; keeper->authority && i-- > 0;)
-		if (site_can_rest(&cluster->share[i]))
+		if (site_can_rest(&cluster->share[i]) && !worker_reload_is_due())
 			tend(keeper, &cluster->share[i], true);
+	if (worker_reload_is_due()) {
+		keeper->next_ms = 0;
+		return;
+	}
 	if (keeper->missing[0])
 		worker_status("self-signed, so that browsers warn: %s", keeper->missing);
 	else
@@ -497,13 +502,34 @@ static void publish(const struct keeper *keeper)
 }
 
 /* An operator on this node sees at once what comes of it; what the other node did is seen later. */
-static void wait_for_change(int changes, int ms)
+static void wait_for_change(int changes, int reload, int ms)
 {
-	struct pollfd wait = {.fd = changes, .events = POLLIN};
+	struct pollfd wait[] = {{.fd = changes, .events = POLLIN},
+				{.fd = reload, .events = POLLIN}};
 	char events[4096];
 
-	if (poll(&wait, 1, ms) > 0 && read(changes, events, sizeof(events)) < 0)
+	if (poll(wait, 2, ms) > 0 && wait[0].revents && read(changes, events, sizeof(events)) < 0)
 		log_warn("inotify");
+}
+
+/* A site that was refused keeps its pause: each new customer would else repeat all failed orders. */
+static void take_sites(struct keeper *keeper, const struct cluster *cluster)
+{
+	SITES_CARRY(keeper->cluster, cluster, keeper->refusal);
+	SITES_CARRY(keeper->cluster, cluster, keeper->looked);
+	SITES_CARRY(keeper->cluster, cluster, keeper->choice);
+	SITES_CARRY(keeper->cluster, cluster, keeper->due_ms);
+	SITES_CARRY(keeper->cluster, cluster, keeper->files);
+	SITES_CARRY(keeper->cluster, cluster, keeper->chosen);
+	keeper->cluster = cluster;
+	/* Another site may be the first now, which has the default certificate. */
+	keeper->due_ms[0] = 0;
+	keeper->chosen[0] = false;
+	keeper->silence = (struct refusal){0};
+	memset(keeper->changed, 0, sizeof(keeper->changed));
+	/* The web nodes need a moment to learn the new names. */
+	if (keeper->ours_ms > 0)
+		keeper->ours_ms = loop_now_ms();
 }
 
 int certificates_worker(int argc, char **argv)
@@ -519,6 +545,8 @@ int certificates_worker(int argc, char **argv)
 		log_warnx("expected shared or alone, STORE [AUTHORITY [CONTACT]]");
 		return 2;
 	}
+	const int reload = worker_reload_signal();
+	worker_ready();
 	worker_load(&context);
 	keeper.cluster = context.cluster;
 	keeper.alone = alone;
@@ -553,6 +581,8 @@ int certificates_worker(int argc, char **argv)
 		uint64_t ms = soon ? LOOK_SOON_MS : LOOK_MS;
 		if (keeper.ours_ms > 0 && keeper.next_ms < now_ms + ms)
 			ms = keeper.next_ms > now_ms ? keeper.next_ms - now_ms : 0;
-		wait_for_change(changes, (int)ms);
+		wait_for_change(changes, reload, (int)ms);
+		if (worker_pause(&context, reload, 0))
+			take_sites(&keeper, context.cluster);
 	}
 }

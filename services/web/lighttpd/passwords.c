@@ -13,7 +13,6 @@
  */
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,6 +26,7 @@
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
 #include "src/site/served.h"
+#include "src/site/carry.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	   2000
@@ -38,7 +38,7 @@ struct passwords {
 	struct worker_context context;
 	const char *shares, *place, *logs;
 	bool copied[CLUSTER_SHARES_MAX];
-	bool fresh; /* this process has not looked yet: what is in PLACE may be old */
+	bool fresh; /* no look yet with these settings: what is in PLACE may be old */
 };
 
 static bool is_quick(const char *hash, size_t length)
@@ -176,11 +176,15 @@ int passwords_worker(int argc, char **argv)
 	}
 	passwords = (struct passwords){
 		.shares = argv[1], .place = argv[2], .logs = argv[3], .fresh = true};
+	const int reload = worker_reload_signal();
 	worker_load(&passwords.context);
-	for (;; poll(NULL, 0, LOOK_MS)) {
+	copy_all(&passwords);
+	worker_ready();
+	for (;;) {
+		const struct cluster *before = worker_pause(&passwords.context, reload, LOOK_MS);
+		if (before)
+			SITES_CARRY(before, passwords.context.cluster, passwords.copied);
+		passwords.fresh = before != NULL;
 		copy_all(&passwords);
-		if (passwords.fresh)
-			worker_ready();
-		passwords.fresh = false;
 	}
 }
