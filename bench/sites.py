@@ -1,13 +1,11 @@
 """What resting sites cost: ./build.sh bench sites
 
-The demo with WordPress is booted with 1,000, then 100 and then 10 sites, on the same disks. It has the settings of `cluster create`.
-Ten sites get a request by HTTPS every five seconds.
+The demo with WordPress is booted with 10, 100 and then 1,000 sites, on the same disks. It has the settings of `cluster create`.
+Ten sites get a request by HTTPS every five seconds. The last boot has ten sites again, and the directories of the removed ones.
 """
 
 import argparse
 import contextlib
-import json
-import os
 import re
 import shutil
 import signal
@@ -74,15 +72,13 @@ def power_cut(cluster: nodes.Cluster, node: str, path: str, timeout: float, stat
     return wait_page(cluster, "s2.example", path, timeout, status)
 
 
-def boot(cluster: nodes.Cluster, count: int) -> None:
-    cluster.demo("down", timeout=nodes.UP_S)
-    cluster.demo("--sites", str(count), "--deadline", "1500", "up", timeout=nodes.UP_S)
+def boot_times(cluster: nodes.Cluster) -> dict[str, float]:
+    return {f"boot of a {role} node, s": max(int(re.findall(r"all services ready after (\d+)", cluster.console(node))[0])
+                                             for node in nodes.of_role(role)) / 1000 for role in ("data", "web", "php")}
 
 
 def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
-    cluster.wait_home(600)
-    row = {f"boot of a {role} node, s": max(int(re.findall(r"all services ready after (\d+)", cluster.console(node))[0])
-                                            for node in nodes.of_role(role)) / 1000 for role in ("data", "web", "php")}
+    row = boot_times(cluster)
     machines = Machines({node: cluster.state.process(node).pid() for node in nodes.NODES})
     machines.learn_idle(20)
     row["idle, six VMs, % of a processor"] = 100 * sum(machines.idle.values())
@@ -105,31 +101,26 @@ def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sizes", type=int, nargs="+", default=[10, 100, 1000], metavar="N")
-    parser.add_argument("--state", metavar="DIR", help="of `demo --app wordpress --sites 1000` that has just booted a second time")
-    options = parser.parse_args()
-    sizes = sorted(options.sizes)
+    sizes = sorted(parser.parse_args().sizes)
     cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"), plain=False)
     columns: list[dict[str, float]] = []
     try:
-        if options.state:
-            cluster.state = nodes.state.State(options.state)
-            with open(os.path.join(options.state, "options"), encoding="utf-8") as file:
-                cluster.port = json.load(file)["port"]
-        else:
-            cluster.up_with("wordpress", "--sites", str(sizes[-1]))
-            cluster.wait_seeds(sizes[-1])
-        for count in reversed(sizes):
-            if columns:  # so that the next boot has nothing to resynchronise
-                cluster.demo("kill", "data1", code=None)
-                cluster.demo("start", "data1")
-                cluster.wait_ready(["data1"], 600)
-            if columns or not options.state:
-                boot(cluster, count)
-            columns.insert(0, measure(cluster, count))
-            print(count, columns[0], flush=True)
+        cluster.up_with("wordpress", "--sites", str(sizes[0]))
+        for count in sizes:
+            if columns:
+                cluster.boot_with_sites(count)
+                cluster.wait_seeds(count)
+            cluster.boot_with_sites(count)
+            columns.append(measure(cluster, count))
+            print(count, columns[-1], flush=True)
+            # So that the next boot has nothing to resynchronise.
+            cluster.demo("kill", "data1", code=None)
+            cluster.demo("start", "data1")
+            cluster.wait_ready(["data1"], 600)
+        cluster.boot_with_sites(sizes[0])
+        print(f"after {sizes[-1] - sizes[0]} sites were removed:", boot_times(cluster))
     finally:
-        if not options.state:
-            cluster.reset()
+        cluster.reset()
         shutil.rmtree(cluster.directory, ignore_errors=True)
     print_table(["sites", *map(str, sizes), "ratio"],
                 {name: [*(f"{column[name]:.1f}" for column in columns), f"{columns[-1][name] / columns[0][name]:.2f}"] for name in columns[0]})

@@ -182,6 +182,12 @@ class Cluster:
         self.database = "--database" in options
         return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "1200", *self.kind(), *options, "up", timeout=UP_S)
 
+    def boot_with_sites(self, count):
+        """On the same disks."""
+        self.demo("down", timeout=UP_S)
+        self.demo("--sites", str(count), "--deadline", "1500", "up", timeout=UP_S)
+        self.wait_home(600)
+
     def wait_seeds(self, count):
         """Until the last of so many sites have their files."""
         for last in (count - 2, count - 1):

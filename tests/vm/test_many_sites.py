@@ -28,7 +28,8 @@ PATIENCE_S = 600
 @pytest.fixture(scope="module")
 def many():
     with own_machines("many-sites") as cluster:
-        cluster.up_with("wordpress", "--sites", str(SITES))
+        cluster.up_with("wordpress", "--sites", "10")  # on a slow host, the installer times out while a thousand directories are made
+        cluster.boot_with_sites(SITES)
         cluster.wait_seeds(SITES)
         yield cluster
 
