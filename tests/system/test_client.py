@@ -476,6 +476,14 @@ def test_the_client_works_without_the_first_data_node_and_says_that_it_is_down(c
     assert len(done.stdout.splitlines()) == 3 and done.stderr.startswith("data1: ")
 
 
+def test_status_has_the_view_of_the_other_nodes_when_no_data_node_responds(cluster):
+    for name in ("data1", "data2"):
+        cluster.stop(name)
+    report = json.loads(cluster.run("status", "--json", code=None).stdout)
+    assert {node["name"]: bool(node["version"]) for node in report["nodes"]} == {name: not name.startswith("data") for name in NODES}
+    assert report["state"] != "ok"
+
+
 def test_the_support_archive_has_logs_and_no_secret(cluster, tmp_path):
     cluster.apply(cluster.write(cluster.cluster_file() + "# hunter2\nheader = X-Token: \\\n  hunter2\nupload = 5M # hunter2\n"), "--force")
     assert "hunter2" in cluster.nodes["php1"].ctl("log", "php-cgi@a.example").stdout

@@ -184,7 +184,7 @@ static void a_large_folder_waits_after_a_takeover_and_is_read_less_often(void **
 {
 	const struct cluster cluster = {.share = &share, .share_count = 1};
 	const struct worker_context context = {.cluster = &cluster};
-	uint8_t passes = 3;
+	struct site_plan plan = {.passes = 3};
 	char path[64];
 	struct stat st;
 
@@ -203,8 +203,8 @@ static void a_large_folder_waits_after_a_takeover_and_is_read_less_often(void **
 	look(true, 2 * HOUR); /* only sets the time of service */
 	share.address = &here;
 	for (int hour = 0; hour < 2; hour++)
-		look_at_all(&context, root, &passes);
-	assert_int_equal(passes, 2);
+		look_at_all(&context, root, &plan);
+	assert_int_equal(plan.passes, 2);
 }
 
 static void reads_settings_as_php_does(void **state)
