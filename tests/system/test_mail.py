@@ -163,6 +163,20 @@ def test_a_change_of_one_site_does_not_disturb_the_message_of_another(tmp_path):
 
 
 @needs_relay
+def test_a_changed_site_whose_message_hangs_does_not_stop_the_mail_of_another(tmp_path):
+    with data_node({"a": ["slow"], "b": ["first", "second"]}, b="mail = 1") as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("the relay to hang", lambda: "000.try" in shell(s, "ls /srv/a.example/.mail"))
+            change_cluster(s, a="mail = 5")
+            path = pathlib.Path(s.config, "cluster.conf")
+            path.write_text(path.read_text("utf-8").replace("mail = 1", "mail = 2"), "utf-8")
+            assert s.ctl("reload").returncode == 0
+            wait_for("the other site's mail", lambda: [to for to, _ in delivered(tmp_path)] == ["first", "second"])
+            assert shell(s, "ls /srv/a.example/.mail").endswith(".mail\n")
+
+
+@needs_relay
 def test_nothing_in_a_queue_misleads_the_service(tmp_path):
     """It has more rights than the site that fills the folder."""
     with data_node({"a": ["last"]}) as s, relay(s, tmp_path):

@@ -40,6 +40,7 @@
 #define PASS_MS	     5000  /* between two looks for changed queues */
 #define RESCAN_MS    60000 /* of a queue that has not changed, while messages wait */
 #define UNSEEN	     10	   /* resting sites in each pass after a start or a takeover */
+#define END_MS	     20000 /* for a turn that must end: no other turn starts meanwhile */
 #define PAUSE_MIN_MS 10000
 #define SETTLED_S    2 /* a younger time of a folder may stay the same at its next change */
 
@@ -352,12 +353,20 @@ static bool must_end(const struct site *site, const struct cluster *next)
  * which would else be sent twice. */
 static void end_turns(struct mailer *mailer, const struct cluster *next)
 {
+	const uint64_t end_ms = loop_now_ms() + END_MS;
+
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
 		if (must_end(&mailer->site[i], next))
 			kill(mailer->site[i].pid, SIGTERM);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
-		while (must_end(&mailer->site[i], next))
+		while (must_end(&mailer->site[i], next)) {
+			if (next && loop_now_ms() >= end_ms) {
+				log_warnx("%s: the relay hangs; its message will be sent again",
+					  mailer->site[i].config->name);
+				kill(mailer->site[i].pid, SIGKILL);
+			}
 			await_turns(mailer, loop_now_ms() + PASS_MS);
+		}
 }
 
 static void take_sites(struct mailer *mailer, const struct cluster *next)
