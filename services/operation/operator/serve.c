@@ -220,8 +220,8 @@ static int serve(void *owner, int fd, size_t others)
 	static struct request request;
 
 	(void)owner;
-	signal(SIGTERM,
-	       SIG_DFL); /* stop_later() allocates, so it may only interrupt the listener */
+	/* stop_later() allocates, so it may only interrupt the listener. */
+	signal(SIGTERM, SIG_DFL);
 	if (!handover_receive(fd, &request.session))
 		return 1;
 	const uint8_t code = (uint8_t)authorize_and_run(&request, others);

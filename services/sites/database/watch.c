@@ -323,7 +323,7 @@ static void take_sites(struct watcher *w)
 	for (struct watched_site *site = view->site; site < view->site + view->site_count; site++) {
 		const struct cluster_share *share =
 			site->share ? cluster_find_share(cluster, site->share->name) : NULL;
-		if (share && share->digest != site->share->digest)
+		if (share && !site_unchanged_in(cluster, site->share))
 			memset(site->excess_until_ms, 0, sizeof(site->excess_until_ms));
 		site->share = share && database_site(share)->enabled ? share : NULL;
 		if (site->share)
