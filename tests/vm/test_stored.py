@@ -61,6 +61,12 @@ def give_quota(cluster):
     cluster.demo("apply", path)
 
 
+def lacks_quotas(cluster):
+    wait_for("the service", lambda: cluster.service("data1", "quota")["state"] == "ready", 600)
+    assert "are counted from now on" not in cluster.do("data1", "log", "ocfs2-format")
+    wait_for("the alarm", lambda: "does not count yet" in cluster.do("data1", "why"))
+
+
 def was_left_in_the_middle(path):
     """Of an upgrade, by a power cut: the filesystem says that it belongs to one machine (services/storage/ocfs2/upgrade.c)."""
     with open(path, "r+b") as disk:
@@ -88,20 +94,34 @@ def test_old_disks_take_quotas_once_both_data_machines_were_off(left):
             with open(os.path.join(TOP, "tests/vm/site/fill.php"), "rb") as page:
                 cluster.send("data1", share, {"fill.php": page.read()})
         give_quota(cluster)
-        wait_for("it is told that the disks cannot", lambda: "quota" in cluster.do("data1", "why"))
+        lacks_quotas(cluster)
         for node in reversed(of_role("data")):  # the first one is to mount it first
             cluster.demo("stop", node)
         if left:
             for node in of_role("data"):
                 was_left_in_the_middle(os.path.join(cluster.state.disks, f"{node}-data.raw"))
-        for node in of_role("data"):
-            cluster.demo("start", node)
+        cluster.demo("start", "data1")
+        wait_for("it has counted", lambda: cluster.service("data1", "ocfs2-format")["state"] == "ready", 600)
+        cluster.demo("start", "data2")
         cluster.wait_home()
         is_served(cluster)
         is_limited(cluster)
         cluster.demo("kill", "data2")
         wait_for("its site is back", lambda: cluster.get("/b.txt", "b.example") == (200, BY))
         is_limited(cluster)
+
+
+def test_old_disks_are_not_changed_while_the_other_node_may_mount_them():
+    """The node that was powered off last mounts without asking. A slow one has not yet done so when its peer looks at the disk."""
+    with unpacked() as cluster:
+        cluster.up()
+        cluster.wait_home()
+        give_quota(cluster)
+        lacks_quotas(cluster)
+        cluster.demo("stop", "data1")
+        cluster.do("data2", "stop", "ocfs2")
+        cluster.demo("start", "data1")
+        lacks_quotas(cluster)
 
 
 def test_what_the_first_release_stored_is_all_there():

@@ -10,6 +10,7 @@
 
 #include "services/storage/ocfs2/superblock.h"
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
 #include "src/worker/worker.h"
@@ -83,6 +84,15 @@ static bool is_in_use(const char *device)
 	return false;
 }
 
+/* A peer that became primary first may have started alone. It then mounts without our consent. */
+static bool peer_may_mount(void)
+{
+	char status[1024];
+
+	return small_file_read(AT_FDCWD, "/proc/drbd", status, sizeof(status)) <= 0 ||
+	       strstr(status, "/Primary ");
+}
+
 static int run(const char *program, const char *option, const char *more, const char *device)
 {
 	const char *const argv[] = {program, option, more, device, NULL};
@@ -97,7 +107,7 @@ int upgrade_filesystem(const char *device)
 	if (!look_at(device, &found))
 		return -1;
 	const bool left = found.local; /* in the middle */
-	if (!left && (found.quotas || is_in_use(device)))
+	if (!left && (found.quotas || is_in_use(device) || peer_may_mount()))
 		return 0;
 	worker_extend(LONGEST_MS);
 	if (!set_owner(device, true))

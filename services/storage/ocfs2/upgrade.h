@@ -15,7 +15,7 @@
 
 /*
  * On the one node that formats, before its lock manager starts: the other one cannot come to mount
- * it meanwhile. If that one was switched off last, it has it mounted already, and nothing is done.
+ * it meanwhile. If that one was switched off last, it needs no consent, and nothing is done.
  * Whether a site has a quota does not count: what was applied to the running cluster lies on this
  * very filesystem. 0: it can be mounted, whether or not something was added; -1: it cannot, with a
  * message printed.
