@@ -7,6 +7,7 @@ import itertools
 import os
 import pathlib
 import random
+import signal
 import socket
 import ssl
 import time
@@ -202,14 +203,32 @@ def test_a_purge_reaches_a_web_node_that_was_away(node):
     wait_for("the alarm's end", lambda: "no purge" not in node.supervised.ctl("why").stdout)
 
 
-def test_a_page_that_nginx_stores_just_after_its_purge_is_removed(node):
+@contextlib.contextmanager
+def events_lost(node):
+    """The service stands still, and its inotify queue overflows."""
+    pid = node.supervised.outside(node.supervised.status("page-cache")["pid"])
+    file = node.in_run("page-cache/a.example/other")
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        file.touch()
+        for number in range(int(pathlib.Path("/proc/sys/fs/inotify/max_queued_events").read_text()) + 1000):
+            file = file.rename(file.with_name(str(number)))
+        file.unlink()
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+@pytest.mark.parametrize("meanwhile", [contextlib.nullcontext, events_lost])
+def test_a_page_that_nginx_stores_just_after_its_purge_is_removed(node, meanwhile):
     """The service had passed it on before the purge, and it then stayed for its whole life. The test plays a late nginx."""
     path = page()
     before = cached(node, path).body
     file, = (file for file in node.in_run("page-cache/b.example").iterdir() if before in file.read_bytes())
     late = file.rename(node.in_run("page-cache/late"))
     node.supervised.ctl("cache", "purge", "b.example")
-    late.rename(file)
+    with meanwhile(node):
+        late.rename(file)
     wait_for("a new page", lambda: node.ask(path).body != before)
 
 

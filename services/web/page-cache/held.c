@@ -83,13 +83,15 @@ static int add_page(void *directory, int fd, const char *name, int depth)
 	return 0;
 }
 
-static void add_new_page(struct watch *directory, const char *name)
+static int add_new_page(void *owner, int fd, const char *name, int depth)
 {
+	const struct watch *directory = owner;
 	char path[PATH_MAX];
 
-	add_page(directory, -1, name, 0);
+	add_page(owner, fd, name, depth);
 	snprintf(path, sizeof(path), "%s/%s/%s", pages, directory->site, name);
 	stored(path, directory->port);
+	return 0;
 }
 
 int held_open(const char *directory, held_stored *on_stored)
@@ -102,7 +104,7 @@ int held_open(const char *directory, held_stored *on_stored)
 	return changes;
 }
 
-void held_watch(const struct cluster *cluster)
+static void watch_sites(const struct cluster *cluster, tree_each *each_page)
 {
 	char path[PATH_MAX];
 
@@ -116,20 +118,25 @@ void held_watch(const struct cluster *cluster)
 		unknown[directory.port] = false;
 		add(path, IN_MOVED_TO, directory);
 		const int fd = tree_open(AT_FDCWD, path);
-		if (fd < 0 || tree_close(fd, tree_walk(fd, 0, &directory, add_page)) < 0) {
+		if (fd < 0 || tree_close(fd, tree_walk(fd, 0, &directory, each_page)) < 0) {
 			log_warn("read %s", path);
 			unknown[directory.port] = true;
 		}
 	}
 }
 
-/* Events were lost, so a page might count for ever. */
+void held_watch(const struct cluster *cluster)
+{
+	watch_sites(cluster, add_page);
+}
+
+/* Events were lost, so a page might count for ever, and any page might be new. */
 static void recount(const struct cluster *cluster)
 {
 	tdestroy(watches, free);
 	watches = NULL;
 	memset(total_bytes, 0, sizeof(total_bytes));
-	held_watch(cluster);
+	watch_sites(cluster, add_new_page);
 }
 
 void held_update(const struct cluster *cluster)
@@ -143,7 +150,7 @@ void held_update(const struct cluster *cluster)
 			if (event->mask & IN_Q_OVERFLOW)
 				recount(cluster);
 			else if (watch && event->mask & IN_MOVED_TO)
-				add_new_page(watch, event->name);
+				add_new_page(watch, -1, event->name, 0);
 			else if (watch)
 				forget(watch);
 			at += sizeof(*event) + event->len;
