@@ -6,23 +6,19 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "src/base/log.h"
 #include "src/base/replace.h"
 
-void cluster_copy_write(const struct supervisor *sv)
+int cluster_copy_write(const char *run_dir, const struct config *config)
 {
 	char draft[PATH_MAX], path[PATH_MAX];
 
-	if (!sv->config->cluster)
-		return;
-	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY, sv->run_dir);
-	if (mkdir(path, 0755) < 0 && errno != EEXIST) {
-		log_warn("make %s", path);
-		return;
-	}
-	snprintf(draft, sizeof(draft), "%s/" CLUSTER_COPY "/new", sv->run_dir);
-	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/cluster.conf", sv->run_dir);
-	if (replace_file(AT_FDCWD, path, sv->config->cluster_text, sv->config->cluster_size,
-			 &(struct replace_options){.draft = draft, .mode = 0644}) < 0)
-		log_warn("write %s", path);
+	if (!config->cluster)
+		return 0;
+	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY, run_dir);
+	if (mkdir(path, 0755) < 0 && errno != EEXIST)
+		return -1;
+	snprintf(draft, sizeof(draft), "%s/" CLUSTER_COPY "/new", run_dir);
+	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/cluster.conf", run_dir);
+	return replace_file(AT_FDCWD, path, config->cluster_text, config->cluster_size,
+			    &(struct replace_options){.draft = draft, .mode = 0644});
 }

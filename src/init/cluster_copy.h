@@ -8,7 +8,7 @@
 
 #include "src/init/supervise.h"
 
-/* Without a cluster there is none. What goes wrong is said. */
-void cluster_copy_write(const struct supervisor *supervisor);
+/* Without a cluster there is none. -1 with errno: the old copy stays. */
+int cluster_copy_write(const char *run_dir, const struct config *config);
 
 #endif

@@ -1,6 +1,7 @@
 #include "src/init/cluster_copy.h"
 #include "src/init/reload.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -277,6 +278,20 @@ static bool is_other_cluster(const struct config *old, const struct config *new)
 	       memcmp(old->secret_key, new->secret_key, KEY_BYTES) != 0;
 }
 
+/* The last step that can fail. Without it, the workers would keep the old sites, limits and keys. */
+static bool update_copy(const struct supervisor *sv, const struct config *new,
+			struct config_report *report)
+{
+	const bool same = sv->config->cluster &&
+			  new->cluster &&strcmp(sv->config->cluster_text, new->cluster_text) == 0;
+
+	if (same || cluster_copy_write(sv->run_dir, new) == 0)
+		return true;
+	config_report_add(report, sv->run_dir, 0, "cannot write " CLUSTER_COPY "/cluster.conf: %s",
+			  strerror(errno));
+	return false;
+}
+
 static void carry_out(struct supervisor *sv, const struct reload_plan *plan)
 {
 	struct config *old = sv->config;
@@ -284,9 +299,6 @@ static void carry_out(struct supervisor *sv, const struct reload_plan *plan)
 
 	look_at_gone(sv, plan, true);
 	sv->config = plan->config;
-	if (!old->cluster || !sv->config->cluster ||
-	    strcmp(old->cluster_text, sv->config->cluster_text) != 0)
-		cluster_copy_write(sv);
 	old->older = sv->retired;
 	sv->retired = old;
 	sv->reloads++;
@@ -413,6 +425,12 @@ static int load(struct supervisor *sv, bool only_sizes)
 	source.pool_size = sv->pool_size;
 	if (!prepare(sv, &source, only_sizes, &plan))
 		return refused();
+	if (!update_copy(sv, plan.config, report)) {
+		outcome.count = outcome.kept = 0;
+		config_free(plan.config);
+		free_unused_filters(sv);
+		return refused();
+	}
 	carry_out(sv, &plan);
 	forget_sizes_of_other_pools(sv);
 	free_unused_filters(sv);
@@ -451,7 +469,7 @@ const char *reload_awake(struct supervisor *sv)
 		return report.latest;
 	report.count = 0;
 	reload_plan_make(sv, config, &plan, &report);
-	if (report.count > 0) {
+	if (report.count > 0 || !update_copy(sv, config, &report)) {
 		config_free(config);
 		return report.latest;
 	}

@@ -178,7 +178,8 @@ int supervise_init(struct supervisor *sv, struct config *config, const struct co
 	if (take_run_directory(sv) < 0)
 		return -1;
 	find_runtime_directory(sv);
-	cluster_copy_write(sv);
+	if (cluster_copy_write(sv->run_dir, sv->config) < 0)
+		log_warn("write %s/" CLUSTER_COPY "/cluster.conf", sv->run_dir);
 	raise_descriptors(sv);
 	if (loop_init(&sv->loop) < 0) {
 		log_warn("epoll");

@@ -219,7 +219,7 @@ bool worker_reload(struct worker_context *context)
 		*context = now;
 		return true;
 	}
-	log_warnx("read %s again: %s; going on with what it said before", path,
+	log_warnx("read %s again: %s", path,
 		  report.count ? report.finding[0]
 			       : "it cannot be read, or this node is not in it");
 	arena_free(&arena);
@@ -367,8 +367,8 @@ enum worker_order worker_wait(struct worker_context *context, int signals, int m
 	poll(&(struct pollfd){.fd = signals, .events = POLLIN}, 1, ms);
 	const enum worker_order order = worker_order(signals);
 
-	if (order == WORKER_RELOAD)
-		worker_reload(context);
+	if (order == WORKER_RELOAD && !worker_reload(context))
+		exit(1);
 	return order;
 }
 

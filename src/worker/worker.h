@@ -82,7 +82,8 @@ enum worker_order { WORKER_NO_ORDER, WORKER_RELOAD, WORKER_STOP };
  * when the first one may come. Then what they ask for; to stop, if both came. */
 int worker_signals(void);
 enum worker_order worker_order(int signals);
-/* Waits at most that long for an order, and carries out a reload. */
+/* Waits at most that long for an order, and carries out a reload. Exits if that fails: the
+ * supervisor then tries again, and shows a lasting failure. */
 enum worker_order worker_wait(struct worker_context *context, int signals, int ms);
 
 /* For a worker that SIGTERM may end anywhere: a descriptor for SIGHUP alone. Exits on failure. */

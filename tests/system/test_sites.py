@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import sys
 import threading
 
@@ -18,6 +19,7 @@ PAGES = {
     "srv/c.example/index.php": "<?php echo 'C ', posix_geteuid(), ' ', ini_get('memory_limit');",
     "srv/c.example/public/file.txt": "public C",
     "srv/c.example/.htpasswd": "anna:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=",  # secret
+    "srv/c.example/.htpasswd-new": "ben:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=",
 }
 SITE = "[share c.example]\naddress = nfs-a\nuser = 1003\n"
 
@@ -83,7 +85,7 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices():
         with Inside(f"/proc/{s.main_pid()}/ns/net"), Visitor() as visitor:
             assert said("c.example") == (200, "A")  # who is not known gets the first site
             done = reload_with(s, before, SITE)
-            assert "started php-cgi@c.example" in done and not [line for line in done if line.startswith("restarted") and "certificates" not in line]
+            assert "started php-cgi@c.example" in done and not [line for line in done if line.startswith("restarted")]
             wait_for("the new site", lambda: said("c.example") == (200, "C 1003 134217728"))
             wait_for("its certificate", lambda: names("c.example") == ["c.example", "www.c.example"])
             assert said("c.example", port=443) == (200, "C 1003 134217728")
@@ -99,6 +101,10 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices():
             anna = {"Authorization": "Basic YW5uYTpzZWNyZXQ="}
             wait_for("an answer to it", lambda: said("c.example", "/public/file.txt", 443, **anna) == (200, "public C"))
 
+            assert "reloaded passwords" in reload_with(s, before, SITE + "password = / /.htpasswd-new\n")
+            ben = {"Authorization": "Basic YmVuOnNlY3JldA=="}
+            wait_for("the other file", lambda: said("c.example", "/public/file.txt", 443, **ben) == (200, "public C"))
+
             assert "stopped php-cgi@c.example" in reload_with(s, before)
             wait_for("its end", lambda: said("c.example") == (200, "A"))
             assert "started php-cgi@c.example" in reload_with(s, before, SITE)
@@ -110,3 +116,24 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices():
         for name, then in {"lighttpd": server, "php-cgi@a.example": pages}.items():
             now = s.status(name)
             assert (now["pid"], now["starts"]) == (then["pid"], then["starts"])
+
+
+@needs_tls
+def test_a_change_that_cannot_reach_the_workers_is_not_lost_in_silence():
+    with secure_site(PAGES) as s:
+        starts = s.wait_state("certificates", "ready")["starts"]
+        copy = pathlib.Path(s.run, "cluster/cluster.conf")
+        before = copy.read_text()
+        copy.with_name("new").mkdir()  # the write fails, as in a full /run
+        s.write("cluster.conf", before + SITE)
+        refused = s.ctl("reload")
+        assert refused.returncode != 0 and "cannot write cluster/cluster.conf" in refused.stderr and not refused.stdout
+        copy.with_name("new").rmdir()
+        assert "reloaded certificates" in reload_with(s, before, SITE + "suspended = yes\n")
+
+        whole = copy.read_text()
+        copy.write_text("[broken\n")
+        s.ctl("reload", "certificates")
+        wait_for("the failure", lambda: s.status("certificates")["starts"] > starts)
+        copy.write_text(whole)
+        s.wait_state("certificates", "ready")

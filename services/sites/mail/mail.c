@@ -442,8 +442,10 @@ int mail_worker(int argc, char **argv)
 	worker_ready();
 	for (run(&mailer); mailer.order == WORKER_RELOAD; run(&mailer)) {
 		mailer.order = WORKER_NO_ORDER;
-		if (!worker_reload(&context))
-			continue;
+		if (!worker_reload(&context)) {
+			end_turns(&mailer, NULL);
+			return 1;
+		}
 		if (!mail_relay(context.cluster)->url)
 			break; /* a later change, for which the service is being stopped */
 		take_sites(&mailer, context.cluster);
