@@ -119,7 +119,7 @@ def test_old_disks_are_not_changed_while_the_other_node_may_mount_them():
         give_quota(cluster)
         lacks_quotas(cluster)
         cluster.demo("stop", "data1")
-        cluster.do("data2", "stop", "ocfs2")
+        cluster.do("data2", "stop", "ocfs2", "--force")
         cluster.demo("start", "data1")
         lacks_quotas(cluster)
 
