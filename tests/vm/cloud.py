@@ -266,7 +266,7 @@ class Cloud:
         folder = self.folder / "supervisor/clusters" / cluster
         folder.mkdir(parents=True, exist_ok=True)
         (folder / "ssh_config").write_text(f"IdentityFile {key}\nUserKnownHostsFile {self.folder}/known_hosts\nStrictHostKeyChecking accept-new\n"
-                                           "BatchMode yes\nServerAliveCountMax 12\n")
+                                           "BatchMode yes\nServerAliveCountMax 12\nConnectTimeout 45\n")  # emulated machines are slow
 
     def seed_drive(self, number, text, label="cidata", user_data="user-data"):
         """As arguments of QEMU."""
