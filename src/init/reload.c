@@ -279,13 +279,13 @@ static bool is_other_cluster(const struct config *old, const struct config *new)
 }
 
 /* The last step that can fail. Without it, the workers would keep the old sites, limits and keys. */
-static bool update_copy(const struct supervisor *sv, const struct config *new,
+static bool update_copy(const struct supervisor *sv, const struct config *next,
 			struct config_report *report)
 {
-	const bool same = sv->config->cluster &&
-			  new->cluster &&strcmp(sv->config->cluster_text, new->cluster_text) == 0;
+	const bool same = sv->config->cluster && next->cluster &&
+			  strcmp(sv->config->cluster_text, next->cluster_text) == 0;
 
-	if (same || cluster_copy_write(sv->run_dir, new) == 0)
+	if (same || cluster_copy_write(sv->run_dir, next) == 0)
 		return true;
 	config_report_add(report, sv->run_dir, 0, "cannot write " CLUSTER_COPY "/cluster.conf: %s",
 			  strerror(errno));
