@@ -30,6 +30,8 @@ GATEWAY, OPERATOR, METADATA = "172.31.1.1", "198.51.100.1", "169.254.169.254"
 NUMBERS = range(11, 20)
 BOOT_S = 1200
 VIRTIO = "virtio-blk-pci"
+# kexec loads an image without a pause. Six emulated machines on a busy host need longer for that than the default for a soft lockup.
+STOCK_CMDLINE = "root=LABEL=root rw quiet no_timer_check cryptomgr.notests watchdog_thresh=60"
 CLONE_NEWNET = 0x40000000
 
 
@@ -149,7 +151,7 @@ class Server:
                       "-device", f"{self.devices.get(disk, VIRTIO)},drive=disk{index}" + f",bootindex={index + 1}" * self.boots_its_disk]
         if self.is_stock() or self.rescue_disk:  # it has no boot loader, so QEMU has to end at a reboot
             words += ["-no-reboot", "-kernel", self.stock / "vmlinuz", "-initrd", self.stock / "initrd.img",
-                      "-append", accelerator.cmdline("root=LABEL=root rw quiet no_timer_check cryptomgr.notests") + " console=ttyS0" * self.serial]
+                      "-append", accelerator.cmdline(STOCK_CMDLINE) + " console=ttyS0" * self.serial]
         return list(map(str, words))
 
     def keep_running(self):
