@@ -5,6 +5,7 @@
   results.py begin STAGE            notes what a stage without test files is about to test
   results.py end STAGE green|red    records its result
   results.py status STAGE [FILE…]   prints the counts and what is not green; exit code 1 if one is red or stale
+  results.py key STAGE FILE         prints the hash
 
 The installed packages are not part of the hash. Delete BUILD/test-results to start again.
 """
@@ -164,6 +165,8 @@ def print_status(stage, states):
 
 def main(action, stage, *words):
     tree = checkout()
+    if action == "key":
+        return print(tree.key(stage, *words))
     if action == "begin":
         return tree.write(stage, WHOLE, state="stale")
     if action == "end":

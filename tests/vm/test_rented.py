@@ -1,74 +1,36 @@
 """Six rented machines with Debian become a cluster, by the commands of docs/start/install.md. The tests are one story, in order."""
 
 import contextlib
-import http.client
+import json
 import os
-import pathlib
 import re
 import selectors
 import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 
 import pytest
 
-from cloud import BOOT_S, METADATA, OPERATOR, VIRTIO, Cloud, address_of, private_card, run, stock_debian
-from hosting import CREATE, SECRET, SITE, Hosting, get, packets_during
-from nodes import BUILD, TOP, recipe, wait_for
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-import peers  # noqa: E402
+from cloud import BOOT_S, METADATA, OPERATOR, Cloud, run, stock_debian
+from hosting import CREATE, SECRET, SITE, get, packets_during
+from nodes import BUILD, recipe, wait_for
+from rented import BLOG, Rented, kept_folder, rent_with_debian
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
-
-BLOG = "blog.example"
-TWO_DISKS = ((VIRTIO, 2600 << 20), (VIRTIO, 537 << 20))  # as much room for data as on one disk of that size
-MACHINES = {"data1": (11, {}), "data2": (12, {"disks": TWO_DISKS}), "php1": (14, {}), "php2": (16, {}),
-            "web1": (13, {"memory_mib": 512, "more": private_card(13)}), "web2": (15, {"memory_mib": 512, "serial": False})}
-
-
-class Rented(Hosting):
-    def __init__(self, cloud, wordpress):
-        super().__init__(cloud)
-        self.wordpress, self.ipv6 = wordpress, []
-        cloud.use_key("hosting", stock_debian() / "key")
-        self.servers = {name: cloud.rent(number, stock_debian() / "disk", **options) for name, (number, options) in MACHINES.items()}
-        for server in self.servers.values():
-            server.host_key(22)
-
-    def write_file(self, **roles):
-        lines = ["cluster = hosting", f"site = {SITE}", f"operator-key = admin {(stock_debian() / 'key.pub').read_text()}"]
-        for role in ("data", "php", "web"):
-            lines.append(f"{role} = " + " ".join(self.servers[name].address for name in roles.get(role, (role + "1", role + "2"))))
-        (self.cloud.folder / "hosting.conf").write_text("\n".join(lines))
-
-    def page(self, path, site=SITE):
-        """As a load balancer does."""
-        for server in (self.servers["web1"], self.servers["web2"]):
-            if get(server.address, "/", 7980, timeout=10)[0] == 200:
-                return get(server.address, path, site=site)
-        return 0, "no web node is ready"
-
-    def shows_the_blog(self):
-        wait_for("WordPress' first post", lambda: "Hello world!" in self.page("/", BLOG)[1] or time.sleep(1), BOOT_S)
 
 
 @pytest.fixture(scope="module")
 def hosting(tmp_path_factory):
-    cloud = Cloud(tmp_path_factory.mktemp("rented"))
+    kept, cloud = kept_folder(), Cloud(tmp_path_factory.mktemp("rented"))
     stock_debian()
-    peers.packages()
-    (cloud.folder / "empty").touch()
-    cloud.bake("broken/web", "web", "--add", "empty:/usr/sbin/lighttpd")
-    for role in ("data", "php"):
-        (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
     (cloud.folder / "next").symlink_to(cloud.let_the_client_bake())
     wordpress = recipe.application.share_of(recipe.application.place("wordpress"), BUILD, print)
     with cloud.open():
-        yield Rented(cloud, wordpress)
+        story = Rented(cloud, rent_with_debian(cloud))
+        story.kept, story.wordpress, story.ipv6 = kept, wordpress, []
+        yield story
 
 
 def test_no_machine_is_touched_if_one_is_too_small_or_the_plan_is_not_confirmed(hosting):
@@ -207,197 +169,18 @@ def test_a_data_node_that_pauses_for_two_seconds_or_has_a_throttled_disk_is_not_
     assert [hosting.facts(name)["boot_id"] for name in ("data1", "data2")] == boots
 
 
-def test_an_upgrade_fails_no_request(hosting):
-    cloud, upgrade = hosting.cloud, ("cluster", "upgrade", "--pause=5", "--yes")
-    lock = [cloud.program, "-H", "hosting", "--node", "data2", "machine", "lock"]
-    with subprocess.Popen(lock, env=cloud.environment, stdout=subprocess.PIPE) as other:
-        assert other.stdout.readline() == b"locked\n"
-        said = hosting.do(*upgrade, "--images", "images", code=1).stderr
-        other.terminate()
-    assert "data2: another upgrade is running" in said
-    cloud.environment["RELEASE"] = "next"
-    with hosting.no_request_fails():
-        print(hosting.do(*upgrade).stderr)
-    assert "--with=restic" in hosting.facts("data1")["image_options"]
-    assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("b", "b")}
-
-
-def test_a_new_laptop_undoes_the_upgrade(hosting):
-    shutil.rmtree(hosting.cloud.folder / "supervisor")
-    hosting.cloud.use_key("hosting", stock_debian() / "key")
-    hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
-    with hosting.no_request_fails():
-        hosting.do("cluster", "upgrade", "--back", "--pause=5", "--yes")
-    assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("a", "a")}
-    assert "have these images already" in hosting.do("cluster", "upgrade", "--back", "--yes").stdout
-
-
-def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
-    with hosting.no_request_fails():
-        said = hosting.do("cluster", "upgrade", "--images", "broken", "--pause=5", "--timeout=60", "--yes", code=1).stderr
-    print(said)
-    assert "web1 has fallen back" in said and "web2: writing" not in said
-    hosting.wait_whole()
-
-
-def test_a_dead_data_node_is_replaced_and_then_serves_alone(hosting):
-    empty = hosting.cloud.rent(18, stock_debian() / "disk", disks=TWO_DISKS)
-    replace = ("node", "replace", "data2", empty.address, "--images", "next", "--yes")
-    assert "data2 is alive" in hosting.do(*replace, code=1).stderr
-    hosting.servers["data2"].cut_power()
-    hosting.serves_and_has_lost_nothing()
-    assert "cannot spare a node" in hosting.do("cluster", "upgrade", "--images", "images", "--yes", code=1).stderr
-    empty.host_key(22)
-    print(hosting.do(*replace).stderr)
-    hosting.servers["data2"] = empty
-    hosting.servers["data1"].cut_power()
-    hosting.serves_and_has_lost_nothing()
+def test_every_machine_powers_off(hosting):
+    """The other stories start from these disks: rented_copy.py."""
     hosting.shows_the_blog()
-    hosting.servers["data1"].start()
-    hosting.wait_whole()
-
-
-def test_the_site_survives_a_power_cut_of_each_php_and_web_node(hosting):
-    for names in (("php1", "web1"), ("php2", "web2")):
+    for role in ("web", "php", "data"):
+        names = (role + "2", role + "1")
         for name in names:
-            hosting.servers[name].cut_power()
-        hosting.serves_and_has_lost_nothing()
-        hosting.shows_the_blog()
-        for name in names:
-            hosting.servers[name].start()
-        hosting.wait_whole()
-
-
-def test_haproxy_passes_the_clients_address_on_through_a_web_nodes_power_cut(hosting):
-    def client():
-        with contextlib.closing(http.client.HTTPConnection(OPERATOR, timeout=60, source_address=(address_of(1), 0))) as connection:
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                connection.request("GET", "/client.php", headers={"Host": SITE})
-                return connection.getresponse().read().decode().partition(" ")[0]
-
-    settings = re.search(r"```text\n(defaults\n.*?)listen https", pathlib.Path(TOP, "docs/operate/network.md").read_text(), re.S)[1]
-    for name, address in (("web1", "203.0.113.31"), ("web2", "203.0.113.32")):
-        settings = settings.replace(address, hosting.servers[name].address)
-    hosting.do("apply", "-", "--yes", input=f"proxy-protocol-from = {OPERATOR}\n{hosting.do('config').stdout}")
-    with peers.running(peers.haproxy(hosting.cloud.folder, settings)):
-        wait_for("the client's address", lambda: client() == address_of(1) or time.sleep(1), BOOT_S)
-        hosting.servers["web1"].cut_power()
-        wait_for("ten pages in a row", lambda: all(client() == address_of(1) for _ in range(10)) or time.sleep(1), BOOT_S)
-    hosting.servers["web1"].start()
-    hosting.wait_whole()
-
-
-def test_a_web_node_joins_and_leaves_while_the_site_is_served(hosting):
-    """This one has booted the disk image."""
-    seed = hosting.cloud.folder / "seed"
-    seed.write_text(f"operator-key = admin {(stock_debian() / 'key.pub').read_text()}")
-    server = hosting.cloud.rent(17, hosting.cloud.bake("seeded", "web", "--seed", seed) / "disk.raw", memory_mib=512)
-    host_key = server.host_key(7922)
-    with hosting.no_request_fails():
-        assert host_key in hosting.do("node", "add", "web", server.address, "--images", "next", "--yes").stderr
-        assert get(server.address, "/")[0] == 200
-        assert "no voter" in hosting.do("node", "remove", "web1", "--yes", code=1).stderr
-        hosting.do("node", "remove", "web3", "--pause=0", "--yes")
-    assert "web3" not in hosting.do("config").stdout
-
-
-def test_a_missing_second_card_is_an_alarm(hosting):
-    server = hosting.servers["web1"]
-    for more, missing in (([], True), (private_card(13), False)):
-        server.cut_power()
-        server.more = more
-        server.start()
-        wait_for("its page", lambda: get(server.address, "/", timeout=20)[0] == 200 or time.sleep(1), BOOT_S)
-        assert ("card1: this machine has no such card" in hosting.do("--node", "web1", "why", code=None).stdout) == missing
-
-
-def test_the_lease_and_the_voters_change_in_a_planned_stop(hosting):
-    """An earlier run was interrupted with one node held."""
-    text = hosting.do("config").stdout.replace("lease = 6s", "lease = 7s").replace("php2 web1", "php2 web2")
-    assert "cannot change while the cluster runs" in hosting.do("apply", "-", "--yes", input=text, code=1).stderr
-    (hosting.cloud.folder / "wrong.conf").write_text(text.replace(hosting.servers["php1"].address, address_of(99)))
-    assert "found other nodes, addresses or keys" in hosting.do("cluster", "restart", "wrong.conf", "--yes", code=1).stderr
-    hosting.do("--node", "php1", "machine", "hold")
-    hosting.servers["php1"].cut_power()
-    hosting.servers["php1"].start().host_key(7922)
-    (hosting.cloud.folder / "new.conf").write_text(text)
-    hosting.do("cluster", "restart", "new.conf", "--yes")
-    for name in MACHINES:
-        assert {"lease = 7s", "voters = data1 data2 php1 php2 web2"} <= set(hosting.do("--node", name, "config").stdout.splitlines())
-    hosting.serves_and_has_lost_nothing()
-
-
-def test_only_the_listed_addresses_reach_the_operators_port(hosting):
-    def connects(source):
-        with contextlib.suppress(TimeoutError), socket.create_connection((hosting.servers["web1"].address, 7922), 10, (source, 0)):
-            return True
-
-    text, stranger = hosting.do("config").stdout, address_of(1)
-    assert "your own address" in hosting.do("apply", "-", "--yes", input=f"operator-from = {stranger}/25\n{text}", code=1).stderr
-    assert connects(stranger)
-    hosting.do("apply", "-", "--yes", input=f"operator-from = 198.51.100.0/24\n{text}")
-    wait_for("the new rule", lambda: not connects(stranger) or time.sleep(2))
-    assert connects(OPERATOR)
-
-
-def test_a_public_address_moves_between_the_cards_of_the_web_nodes(hosting):
-    """This provider has no Ethernet segment, so the test leads the address to each node's card."""
-    public = address_of(80)
-    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout + f"[address public]\naddress = {public}/32\nrole = web\nprefer = web1\n")
-    for name in ("web2", "web1"):
-        run("ip", "route", "replace", public, "dev", f"tap{hosting.servers[name].number}", "src", OPERATOR)
-        wait_for("the move", lambda: hosting.do("lease", "move", "public", name, code=None).returncode == 0)
-        wait_for(f"{name} serves it", lambda: get(public, "/", timeout=20)[0] == 200)
-
-
-def test_a_node_at_a_new_address_is_rescued(hosting):
-    cloud, old = hosting.cloud, hosting.servers["php2"]
-    old.cut_power()
-    new = hosting.servers["php2"] = cloud.rent(19, old.disks[0])
-    new.stock = old.stock
-    run("install", "-D", stock_debian() / "key.pub", cloud.folder / "old-home/.ssh/id_ed25519.pub")
-    cloud.environment["HOME"] = str(cloud.folder / "old-home")
-    with new.in_rescue_system():
-        said = hosting.do("cluster", "rescue", new.address, "--yes").stderr
-    assert f"+ endpoint = {new.address}" in said
-    new.host_key(7922)
-    text = hosting.do("--node", "php2", "config").stdout
-    hosting.do("apply", "-", "--force", "--yes", input=f"operator-from = 198.51.100.0/24\n{text}")
-    hosting.wait_whole()
-
-
-def test_an_operator_who_has_lost_all_keys_gets_in_again(hosting):
-    cloud, server = hosting.cloud, hosting.servers["data1"]
-    key = cloud.folder / "home/.ssh/id_ed25519"
-    key.parent.mkdir(parents=True)
-    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
-    shutil.rmtree(cloud.folder / "supervisor")
-    cloud.use_key("hosting", key)
-    with open(cloud.folder / "supervisor/clusters/hosting/ssh_config", "a", encoding="ascii") as file:
-        file.write(f"Match user root\nIdentityFile {stock_debian() / 'key'}\n")  # for the provider's systems, not for the nodes
-    cloud.environment["HOME"] = str(cloud.folder / "home")
-    assert "permission denied" in hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes", code=255).stderr
-    with server.in_rescue_system():
-        done = hosting.do("cluster", "rescue", server.address, "--yes")
-    assert "- operator-from" in done.stderr and "+ operator-key = admin" in done.stderr
-    for step in re.findall(r"next: (supervisor .*)", done.stdout.replace("ADDRESS", f"{server.address} --yes")):
-        wait_for(step, lambda: time.sleep(5) or subprocess.run(["bash", "-o", "pipefail", "-c", step.replace("supervisor", str(cloud.program))],
-                                                               env=cloud.environment).returncode == 0, BOOT_S)
-    hosting.wait_whole()
-    hosting.serves_and_has_lost_nothing()
-
-
-def test_a_data_disk_that_has_survived_both_machines_serves_again(hosting):
-    hosting.servers["data1"].cut_power()
-    hosting.serves_and_has_lost_nothing()
-    old = hosting.servers["data2"]
-    old.cut_power()
-    new = hosting.servers["data2"] = hosting.cloud.rent(12, stock_debian() / "disk", disks=TWO_DISKS)
-    new.cut_power()
-    run("cp", "--sparse=always", old.disks[1], new.disks[1])
-    new.start().host_key(22)
-    replace = ("node", "replace", "data2", new.address, "--offline", "--images", "images", "--yes")
-    assert "--data-disk=vdb" in hosting.do(*replace, code=1).stderr
-    hosting.do(*replace, "--data-disk=vdb")
-    hosting.serves_and_has_lost_nothing()
-    hosting.do("apply", "-", "--force", "--yes", input=hosting.do("--node", "data2", "config").stdout)
+            hosting.do("--node", name, "poweroff", code=None)  # the connection may end before the answer
+        wait_for(f"the {role} nodes are off", lambda: not any(hosting.servers[name].thread.is_alive() for name in names), BOOT_S)
+    shutil.rmtree(hosting.kept.parent, ignore_errors=True)
+    new = hosting.kept.with_suffix(".new")
+    new.mkdir(parents=True)
+    disks = [disk for server in hosting.servers.values() for disk in server.disks]
+    run("cp", "-a", "--sparse=always", *disks, "images", "supervisor", "known_hosts", new, cwd=hosting.cloud.folder)
+    (new / "acknowledged.json").write_text(json.dumps(sorted(hosting.acknowledged)))
+    new.rename(hosting.kept)

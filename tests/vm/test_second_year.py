@@ -11,7 +11,7 @@ import pytest
 from cloud import BOOT_S, OPERATOR, Cloud, address_of, released_package, run, stock_debian
 from hosting import CREATE
 from nodes import wait_for
-from test_rented import MACHINES, Rented
+from rented import MACHINES, Rented, rent_with_debian
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 
@@ -33,7 +33,7 @@ def hosting(tmp_path_factory):
     cloud.install(released_package(RELEASE))
     bake(cloud, "images")
     with cloud.open():
-        yield Rented(cloud, None)
+        yield Rented(cloud, rent_with_debian(cloud))
 
 
 def slots(hosting):
