@@ -72,7 +72,9 @@ class Site:
         self.process.wait()
 
     def nothing_left(self):
-        return not os.listdir(self.data / ".filling")
+        """Beside each request the service looks for a seed to copy. Its lock is a directory, which may outlast the request."""
+        filling = self.data / ".filling"
+        return not (filling / SHARE / "unpacking@data1").exists() and wait_for("no lock is left", lambda: not os.listdir(filling))
 
 
 @pytest.fixture
@@ -275,8 +277,8 @@ def half_sent(site):
 
 def test_a_fill_waits_for_a_slow_cleanup(site):
     """On a busy disk the service itself held the lock for more than two seconds, and refused the only client."""
-    client, _, rest = half_sent(site)
-    threading.Timer(4, client.communicate, [rest]).start()
+    client, _, _ = half_sent(site)
+    threading.Timer(4, client.communicate).start()  # without the rest: a whole archive would keep the lock until the host's disk is synced
     assert site.fill(SHARE, "--replace", archive=tar(("third", "3")))[0] == 0
 
 
