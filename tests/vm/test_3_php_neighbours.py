@@ -69,15 +69,19 @@ def ask_many(cluster, pool, count, query):
     return [pool.submit(cluster.get, f"/greedy.php?{query}") for _ in range(count)]
 
 
-def test_the_default_limits_of_two_sites_fit_the_node(cluster):
+def test_the_default_limits_of_two_sites_fit_the_node(cluster, measured):
     """They added up to 124 MiB where 105 were left. With a.example at its limit, the whole node thrashed and b.example's worker was killed."""
     def numbers(path):
         return {line.split()[0]: int(line.split()[1]) for line in cluster.read("php1", path).splitlines()}
     room = numbers("/proc/meminfo")["MemAvailable:"] << 10
+    # That leaves out the free pages on the processor's own lists: up to 15 MiB after processes have ended.
+    room += sum(map(int, re.findall(r"(?m)^ +count: +(\d+)", cluster.read("php1", "/proc/zoneinfo")))) << 12
     for site in SHARES:
         used = numbers(SLICE.format(site, "memory.stat"))
         room += used["anon"] + used["shmem"] + used["kernel"] - used["slab_reclaimable"]
-    assert sum(int(cluster.read("php1", SLICE.format(site, "memory.max"))) for site in SHARES) + PHP_CODE <= room
+    needed = sum(int(cluster.read("php1", SLICE.format(site, "memory.max"))) for site in SHARES) + PHP_CODE
+    measured("KiB to spare on a php node with two sites at their limits", (room - needed) >> 10)
+    assert needed <= room
 
 
 def test_temporary_files_fill_only_its_own_tmp(cluster):
