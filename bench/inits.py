@@ -27,6 +27,7 @@ from machine import Accelerator, unpacked_kernel  # noqa: E402
 CACHE = os.environ.get("CACHE") or os.path.join(TOP, ".cache")
 BUILD = os.environ.get("BUILD") or os.path.join(TOP, "build")
 COUNTED = ["-icount", "shift=0,sleep=off", "-rtc", "clock=vm", "-seed", "1"]
+COUNTER_RATE = "tsc_early_khz=1000000"  # under -icount, not that of the host
 DEADLINE_S = 100
 WEB = "/usr/sbin/lighttpd -D -f /etc/lighttpd.conf"
 WEB_CONF = """server.modules = ("mod_staticfile")
@@ -121,7 +122,7 @@ def boot(kernel: str, initrd: str, arguments: list[str], random: bool) -> str:
     done = subprocess.run(
         ["timeout", str(DEADLINE_S), "qemu-system-x86_64", "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", *words, "-m", "256",
          "-smp", "1", "-serial", "stdio", "-kernel", kernel, "-initrd", initrd, *COUNTED, "-append",
-         f"nokaslr norandmaps audit=0 quiet console=ttyS0 cryptomgr.notests rdinit=/race {accel.cmdline('')} -- {quoted}"],
+         f"nokaslr norandmaps audit=0 quiet console=ttyS0 cryptomgr.notests rdinit=/race {accel.cmdline(COUNTER_RATE)} -- {quoted}"],
         stdin=subprocess.DEVNULL, capture_output=True, check=False)  # fmt: skip
     return done.stdout.decode(errors="replace") + done.stderr.decode(errors="replace")
 
