@@ -31,9 +31,11 @@ FORK, EXEC = 1, 2
 
 # What of services/php/php-cgi/php-cgi@.service is no cage; and what cluster.conf would say of the share.
 NO_CAGE = ("description", "kind", "instances", "prefork", "start", "listen", "listen-from", "defer-accept",
-           "requires", "wants", "ready", "environment",
+           "requires", "wants", "ready", "environment", "environment-file", "template", "after", "on-demand", "stop-signal",
+           "slice", "slice-memory-max", "slice-cpu-max",
            "restart", "restart-delay", "restart-delay-max", "healthy-after", "stop-timeout", "memory-max", "pids-max", "oom-score")
-SHARE = {"%{share.user}": "800", "%{share.seccomp}": "@php", " %{share.programs}": "", "/srv/%i": "/srv"}
+SHARE = {"%{share.user}": "800", "%{share.seccomp}": "@php", "%{share.no-shell}": "", "%{share.database-sockets}": "64",
+         "%{gossip-port} %{operator-port}": "7946", "/srv/%i": "/opt/site", "%i": "site"}
 
 # The same in systemd's words, line by line where there is a like; it has none of the paths-… and tcp-bind (Landlock).
 UNIT = """
@@ -45,9 +47,9 @@ SystemCallFilter=%(calls)s
 SystemCallErrorNumber=kill
 SystemCallArchitectures=native
 PrivateTmp=yes
-InaccessiblePaths=-/etc/supervisor -/root
+InaccessiblePaths=-/srv -/etc/supervisor -/root
 ProtectSystem=strict
-ReadWritePaths=/srv
+ReadWritePaths=/opt/site
 PrivateDevices=yes
 ProtectProc=invisible
 ProcSubset=pid
@@ -81,7 +83,8 @@ mount --bind /proc/sys /proc/sys
 mount -o remount,bind,ro /proc/sys
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
 cp %(helper)s /opt/sandbox
-chmod 755 /opt /opt/sandbox
+mkdir /opt/site
+chmod 755 /opt /opt/sandbox /opt/site
 cp -r %(config)s/. /
 export container=bench
 exec "$@"
@@ -210,6 +213,8 @@ class Ours(System):
                        if line and line[0] != "#" and line.split()[0] not in NO_CAGE)
         for variable, value in SHARE.items():
             cage = cage.replace(variable, value)
+        cage = re.sub(r" \S*%\{share\.\S*", "", cage)  # the words of features that the site does not use
+        cage = re.sub(r"(?m)^\S+ =\n", "", cage)
         base = "kind = oneshot\nrestart = never\n"
         where = self.config / "etc/supervisor"
         write(where / "services/plain.service", f"start = {PROGRAM} nothing\n{base}")
@@ -318,7 +323,7 @@ def main():
         directory.chmod(0o755)
         helper = directory / "sandbox"
         run("gcc", "-std=gnu11", "-D_GNU_SOURCE", "-O2", f"-I{TOP}", "-static", "-o", helper, TOP / "bench/sandbox.c",
-            TOP / "src/process/seccomp_names.c", BUILD / "embedded.c", "-lseccomp")
+            TOP / "src/process/seccomp_names.c", TOP / "src/base/random.c", BUILD / "embedded.c", "-lseccomp")
         systems = [stack.enter_context(kind(directory, helper)) for kind in (Ours, Systemd)]
         measure_starts(systems, helper, options.count)
         measure_calls(systems, helper)
