@@ -23,10 +23,10 @@ def tell_qemu(bench: Any, command: str) -> None:
     nodes.at_once(*(functools.partial(machine.qmp, command) for machine in bench.machines.values()))
 
 
-def new_bench(kind: Any, name: str, plain: bool) -> Any:
+def new_bench(kind: Any, name: str, given: argparse.Namespace, plain: bool) -> Any:
     directory = os.path.join(nodes.BUILD, "bench-beside", name)
     os.makedirs(directory, exist_ok=True)
-    options = argparse.Namespace(directory=directory, plain=plain, timeline=False, packets=False, every=0.05)
+    options = argparse.Namespace(directory=directory, plain=plain, timeline=given.timeline, packets=False, every=given.every)
     return kind(options, failover.Results(os.path.join(directory, "results.json"), resume=False))
 
 
@@ -67,11 +67,13 @@ def main() -> None:
     what.add_argument("--plain", action="store_true", help="compare the settings of `cluster create` with those of a plain cluster")
     parser.add_argument("--count", type=int, default=10, metavar="N", help="pairs of each case (10)")
     parser.add_argument("--case", default="page,web,web-moved,php,data,data-moved", metavar="CASE,…", help="of `bench failover`")
+    parser.add_argument("--every", type=float, default=0.05, metavar="SECONDS", help="between two requests (0.05)")
+    parser.add_argument("--timeline", action="store_true", help="print the nodes' logs around each fault")
     options = parser.parse_args()
     cases, kinds = options.case.split(","), [failover.Bench, failover.Database]
     if not (kind := next((kind for kind in kinds if set(cases) <= set(kind.CASES)), None)):
         parser.error(f"--case: found {options.case}, expected some of " + " or of ".join(",".join(kind.CASES) for kind in kinds))
-    base, other = new_bench(kind, "base", plain=True), new_bench(kind, "compared", plain=not options.plain)
+    base, other = new_bench(kind, "base", options, plain=True), new_bench(kind, "compared", options, plain=not options.plain)
     if options.commit:
         if not (commit := upgrade.commit_of(options.commit)):
             parser.error(f"--commit: found {options.commit}, expected a commit, a tag or a branch of this checkout")
