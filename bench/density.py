@@ -17,7 +17,8 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-os.environ |= {"DEMO_PHP_NODES": "4", "DEMO_PHP_MEMORY": "4096"}
+os.environ |= {"DEMO_PHP_NODES": "4", "DEMO_PHP_MEMORY": "4096",
+               "PATH": f"{pathlib.Path(__file__).resolve().parent}/slow-clocks:{os.environ['PATH']}"}
 
 import one_server  # noqa: E402
 from default_cluster import get, https_port, print_table  # noqa: E402
@@ -85,6 +86,7 @@ def visit(front_page: Callable[[str], bytes], sites: list[str]) -> list[float]:
             full.say(f"{site} has failed: {body[-200:]!r}")
             assert time.monotonic() < begun + 600
             time.sleep(5)
+        full.say(f"{site}: {time.monotonic() - begun:.1f} s")
         return time.monotonic() - begun
 
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
