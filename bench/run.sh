@@ -22,7 +22,7 @@
 #   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
 #           cgroup2, not in a container; only when asked for; `--count N` starts of each)
 #   sites   boot, `apply` and memory with 10, 100 and 1,000 small sites (half an hour; only when asked for)
-#   density the memory of WordPress sites on four php nodes, on two, and on one server (two hours; only when
+#   density the memory of WordPress sites on four php nodes, on two, and on one server (three hours; only when
 #           asked for; `--sites N`)
 #   waking  the first page of a resting WordPress (10 minutes; only when asked for)
 #   web     files, cached pages and TLS connections beside plain nginx (10 minutes; only when asked for)
