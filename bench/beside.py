@@ -15,7 +15,7 @@ from typing import Any
 import failover
 import nodes
 
-sys.path.append(os.path.join(nodes.TOP, "tests", "chaos"))
+sys.path.insert(0, os.path.join(nodes.TOP, "tests", "chaos"))
 import upgrade  # type: ignore[import]  # noqa: E402
 
 

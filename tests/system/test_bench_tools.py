@@ -1,18 +1,26 @@
-"""The benches' arithmetic: the manual's figures are as good as it is."""
+"""The parts of the benchmarks that need no VM."""
 
 import pathlib
 import struct
+import subprocess
 import sys
 
 import pytest
 
 from supervised import SANITIZED
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
+sys.path.append(str(BENCH))
 import locks  # noqa: E402
 import pages  # noqa: E402
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
+
+
+@pytest.mark.parametrize("name", sorted(path.stem for path in BENCH.glob("*.py") if "__main__" in path.read_text()))
+def test_a_benchmark_finds_its_modules(name):
+    """They come from several folders, in which some names occur twice."""
+    subprocess.run([sys.executable, "-EBc", f"import {name}"], cwd=BENCH, check=True)
 
 
 @pytest.mark.parametrize("count, told", [
