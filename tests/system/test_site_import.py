@@ -8,7 +8,7 @@ import tarfile
 import pytest
 
 from process_cluster import pytestmark  # noqa: F401
-from supervised import BINARY, TOP, wait_for
+from supervised import BINARY, TOP, children_of_all, wait_for
 from test_tutorial import Installed
 
 import cpanel
@@ -40,7 +40,12 @@ class Importing(Installed):
 
     def imports(self, *words, code=0):
         """Without a quota, for which `fill` would wait here."""
-        return json.loads(self.type(f"supervisor -H hosting site import {' '.join(map(str, words))} workers=2 quota= --yes --json", code))
+        reports = json.loads(self.type(f"supervisor -H hosting site import {' '.join(map(str, words))} workers=2 quota= --yes --json", code))
+        # For a second, the lighttpd in which the site is still closed takes clients beside the new one.
+        web = self.nodes["web1"].supervised
+        server = web.outside(web.status("lighttpd")["pid"])
+        wait_for("the end of the previous lighttpd", lambda: server not in children_of_all())
+        return reports
 
     def pack(self, files, name="cpmove.tar.gz", **how):
         return cpanel.pack(self.home / name, files, **how)
@@ -181,8 +186,8 @@ def test_an_import_by_ssh_is_repeated_for_the_changes(h, old, user, source):
             "echo echo Welcome > .bashrc; echo '@daily true' | crontab -; cd public_html; cat > index.php; mkdir d; touch ./--gone same d/x",
             user, ROWS % (name, old_server.PASSWORD, name))
     words = (source, f"site={site}", f"databases={name}")
-    h.imports(*words)
-    assert h.get(site) == (200, "old") and "@daily" in h.state()[0]
+    assert h.imports(*words)[0]["pages"] == {site: "200"}
+    assert {h.get(site) for _ in range(10)} == {(200, "old")} and "@daily" in h.state()[0]
     h.put(site, {"public_html/upload": "kept"})
     h.change(rf"\[site {site}\]", rf"\g<0>\ncron = @weekly {user}")
     old.run(f"mysql {name} -e \"UPDATE t SET a = 'new'\"; crontab -r; cd public_html; rm -r ./--gone d; echo -n file > d", user)
