@@ -28,6 +28,8 @@ NODES = {"data1": "data", "data2": "data", "php1": "php", "web1": "web"}
 SERVICES = {"data": "settings-store share-dirs share-owner@%{shares} certificates history backup %{notify} database@%{databases}",
             "php": "settings php-cgi@%{shares} site-limits", "web": "settings lighttpd %{notify}"}
 NOTHING = "kind = oneshot\nstart = /bin/true\n"
+# As a mount would, it waits for the site's directory. A sandbox that is made earlier never sees it.
+MOUNT = "kind = oneshot\nstart = /bin/sh -c 'until [ -d /srv/%i ]; do sleep 0.1; done'\nstart-timeout = none\n"
 # The arguments after the first are those of Supervised: the program, the profile, --config and --run.
 ENTER = """top=$1 config=${4#*=} run=${5#*=}
 mount -t tmpfs -o mode=755 root "$top/root"; cd "$top/root"
@@ -65,7 +67,7 @@ class ProcessCluster(LeaseCluster):
 
     def services(self, node):
         services = dict.fromkeys(("network", "ocfs2", "quota", "https-store", "module@", "address@"), NOTHING)
-        services["share@"] = "start = /bin/sleep infinity\n"
+        services["share@"] = MOUNT if node.role == "php" else "start = /bin/sleep infinity\n"
         if node.role == "data":
             services |= {f"under-{name}": f"start = /bin/sleep infinity\nwhen = lease {name}\n" for name in self.leases}
             services["database-place"] = "kind = oneshot\nstart = /usr/bin/install -d -o 804 -g 804 -m 700 /data/.database\ncapabilities = all\n"

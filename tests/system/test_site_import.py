@@ -33,11 +33,6 @@ def link(target, kind=tarfile.SYMTYPE):
 
 
 class Importing(Installed):
-    def services(self, node):
-        """As a mount would, it waits for the site's directory."""
-        mount = "kind = oneshot\nstart = /bin/sh -c 'until [ -d /srv/%i ]; do sleep 0.1; done'\nstart-timeout = none\n"
-        return super().services(node) | ({"share@": mount} if node.role == "php" else {})
-
     def imports(self, *words, code=0):
         """Without a quota, for which `fill` would wait here."""
         reports = json.loads(self.type(f"supervisor -H hosting site import {' '.join(map(str, words))} workers=2 quota= --yes --json", code))
