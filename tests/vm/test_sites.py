@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import socket
 import ssl
 import threading
 import time
@@ -116,6 +117,31 @@ def comes_changes_and_goes(cluster, before, measured):
     wait_for("its return, as it was", lambda: says(cluster, "/ticked.txt") == "ticked")
 
 
+def is_closed_while_lighttpd_waits(cluster, before):
+    """For another site's file server. The lighttpd with the old settings then took clients for ever."""
+    pid = cluster.service("web1", "lighttpd")["pid"]
+
+    def status(key):
+        return cluster.process_status("web1", pid)[key]
+
+    def copies():
+        return cluster.read("web1", f"/proc/{pid}/task/{pid}/children").split()
+
+    wait_for("the end of earlier reloads", lambda: not copies())
+    with socket.create_connection(("127.0.0.1", cluster.port)) as client:
+        cluster.demo("cut", "web1", "data2")
+        client.sendall(b"GET /never-seen.txt HTTP/1.0\r\nHost: b.example\r\n\r\n")
+        wait_for("lighttpd waits", lambda: status("State").startswith("D"))
+        apply(cluster, before + SITE + "closed = /ticked.txt\n")
+        wait_for("the late reload", lambda: "has not reloaded yet" in cluster.service("web1", "https")["why"])
+        assert int(status("ShdPnd"), 16) and not copies()
+        cluster.demo("heal")
+    wait_for("the reload", lambda: "has not reloaded yet" not in cluster.service("web1", "https")["why"] and not copies())
+    cluster.wait_home()
+    assert cluster.service("web1", "lighttpd")["pid"] == pid
+    assert {cluster.get("/ticked.txt", "c.example")[0] for _ in range(20)} == {403}
+
+
 def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
     # The visitors keep all six emulated machines busy, so a small host stalls them for longer than the shipped lease.
     with own_machines("sites", longer_timers(lease_s=6, hold_s=60)) as cluster:
@@ -133,6 +159,7 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
         assert len(visitor.seen) == 6 and min(visitor.seen.values()) > 5
         measured("the other site's longest page, s", round(visitor.longest, 2))
         assert {(node, name): cluster.service(node, name)["starts"] for node, name in starts} == starts
+        is_closed_while_lighttpd_waits(cluster, before)
 
         # The node that would make its directory is away.
         cluster.demo("kill", "data1")

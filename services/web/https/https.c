@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +22,7 @@
 
 #include "services/web/certificates/pair.h"
 #include "services/web/https/feature.h"
+#include "services/web/https/reload.h"
 #include "services/web/https/trial.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -38,9 +38,6 @@
 #define RETRY_MS    100
 #define TRIAL_MS    10000 /* more time to start, for each certificate that is tried alone */
 #define ASK_MS	    2000
-#define COPY_MS	    500
-#define COPY_TRIES  10
-#define COPIES_MAX  5  /* below pids-max of lighttpd.service; each ends after an hour at most */
 #define WEB_GROUP   33 /* www-data, as which lighttpd reads them */
 #define WEB_SERVER  "lighttpd"
 #define WEB_CONF    "/run/lighttpd/lighttpd.conf" /* lighttpd.service */
@@ -199,87 +196,19 @@ static void find_state(void *owner, const struct control_record *record)
 		*(struct control_service *)owner = record->service;
 }
 
-/* A file of /proc/PID; "" if it cannot be read. */
-static void read_process(pid_t pid, const char *name, char *text, size_t bytes)
-{
-	char path[64];
-
-	snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	small_file_read(AT_FDCWD, path, text, bytes);
-}
-
-/* It takes the signal only once it has begun: in the instant in which it begins anew, which nobody
- * else sees, the signal would end it. */
-static bool is_listening(pid_t pid)
-{
-	char text[4096];
-	unsigned long long caught = 0;
-
-	read_process(pid, "status", text, sizeof(text));
-	const char *line = strstr(text, "\nSigCgt:");
-	return line && sscanf(line, "\nSigCgt: %llx", &caught) == 1 && caught >> (SIGUSR1 - 1) & 1;
-}
-
-/* How many children it has, and the youngest, or 0. */
-static size_t children_of(pid_t pid, pid_t *youngest)
-{
-	char name[32], text[1024];
-	int next, length;
-	size_t count = 0;
-
-	*youngest = 0;
-	snprintf(name, sizeof(name), "task/%d/children", pid);
-	read_process(pid, name, text, sizeof(text));
-	for (const char *at = text; sscanf(at, "%d%n", &next, &length) == 1; at += length) {
-		*youngest = next;
-		count++;
-	}
-	return count;
-}
-
-/* The copy takes nobody new, and ends when it has answered all. (lighttpd would say so itself, but
- * may signal nobody.) Their sockets are the same, so no moment is wrong for that, but for the first
- * instructions of the copy. */
-static void end_copy(pid_t pid, pid_t before)
-{
-	for (int tries = 0; tries < COPY_TRIES; tries++) {
-		pid_t copy;
-		poll(NULL, 0, COPY_MS);
-		children_of(pid, &copy);
-		if (copy == before || copy == 0)
-			continue;
-		poll(NULL, 0, COPY_MS);
-		if (kill(copy, SIGINT) < 0 && errno != ESRCH)
-			log_warn("end the " WEB_SERVER " of before");
-		return;
-	}
-}
-
-/*
- * lighttpd makes a copy of itself that goes on, and starts again as the same process. Without room
- * for a copy it would take nobody until all are answered: false, not now. One that starts after us
- * reads the new files anyway; later, one that starts may have read the old ones.
- */
+/* False: not now. One that starts after us reads the new files anyway; later, one that starts may
+ * have read the old ones. */
 static bool tell_web_server(const struct https *https)
 {
 	struct control_request request = {.verb = CONTROL_STATUS, .name = WEB_SERVER};
 	struct control_service server = {0};
-	pid_t before;
 
 	if (!client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, find_state, &server))
 		return false;
 	const pid_t pid = server.pid;
 	if (pid == 0 || strcmp(server.state, "ready") != 0)
 		return pid == 0 || !https->settled;
-	if (!is_listening(pid) || children_of(pid, &before) >= COPIES_MAX)
-		return false;
-	if (kill(pid, SIGUSR1) < 0) {
-		log_warn("tell " WEB_SERVER " to begin anew");
-		return false;
-	}
-	log_info("new certificates or sites: " WEB_SERVER " begins anew with them");
-	end_copy(pid, before);
-	return true;
+	return reload_begin(https->place, pid);
 }
 
 /* For a site that has none here, and for who names no site at all: that of the first site, who gets
@@ -345,7 +274,7 @@ static bool has_new_conf(struct https *https, bool reloaded)
 	return known ? !same : reloaded;
 }
 
-static void say(const struct https *https, bool untold)
+static void say(const struct https *https, bool reloading)
 {
 	size_t count = 0;
 
@@ -354,7 +283,7 @@ static void say(const struct https *https, bool untold)
 	worker_status("%zu of %zu sites have a certificate here%s%s", count,
 		      https->context.cluster->share_count,
 		      is_away(https) ? "; the file server does not answer" : "",
-		      untold ? "; new ones wait until downloads have ended" : "");
+		      reloading ? "; " WEB_SERVER " has not reloaded yet" : "");
 }
 
 /* Once the copy with the earlier settings takes no more clients. A restore waits for this. */
@@ -421,10 +350,13 @@ static void follow(struct https *https, bool changed, int signals)
 		if (changed)
 			publish_reloading();
 		changed = changed && !tell_web_server(https);
-		if (!changed)
+		const bool reloading = !reload_finish(https->place) || changed;
+		if (reloading)
+			publish_reloading();
+		else
 			publish_suspended(https->context.cluster);
 		https->settled = true;
-		say(https, changed);
+		say(https, reloading);
 		poll(&wait, 1, LOOK_MS);
 		order = worker_order(signals);
 	} while (order != WORKER_STOP);

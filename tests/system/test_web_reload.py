@@ -1,0 +1,84 @@
+"""New settings reach every client of lighttpd, whatever it was doing when they came."""
+
+import os
+import pathlib
+import re
+import signal
+import time
+
+import pytest
+
+from supervised import children_of_all, wait_for
+from test_https import Inside, ask, change_cluster, needs_tls, pytestmark, secure_site, shipped  # noqa: F401
+
+LARGE = 30_000_000
+COPIES_MAX = 5
+STALL_S = 7  # more than FORK_MS
+
+
+@pytest.fixture
+def s():
+    site = secure_site({"srv/a.example/large": "x" * LARGE, "srv/b.example/index.html": "hacked"})
+    # SIGSTOP stands in for a silent file server. The health check excuses only the latter.
+    site.write("services/lighttpd.service", re.sub(r"(?m)^check.*", "", shipped("lighttpd")))
+    with site, Inside(f"/proc/{site.main_pid()}/ns/net"):
+        site.server = site.outside(site.wait_state("lighttpd", "ready")["pid"])
+        wait_for("the certificates", lambda: site.status("https")["why"] == "2 of 2 sites have a certificate here" and not copies(site))
+        yield site
+        assert site.status("lighttpd")["starts"] == 1
+
+
+def copies(s):
+    return set(children_of_all().get(s.server, ()))
+
+
+def change(s, line):
+    change_cluster(s, b=line)
+    assert s.ctl("reload").returncode == 0
+
+
+def report(s):
+    return s.in_network("cat", "/run/metrics-https/node").stdout
+
+
+def download_across_a_reload(s):
+    download, before = ask("a.example", "/large"), copies(s)
+    header = f"X-{len(before)}"
+    change(s, f"header = {header}: yes")
+    wait_for("the new lighttpd", lambda: ask("b.example").getheader(header))
+    wait_for("a copy for the download", lambda: copies(s) - before and "reloading" not in report(s))
+    return download
+
+
+def wait_until_suspended(s):
+    wait_for("the report", lambda: "suspended b.example" in report(s), 180)
+    wait_for("every client is refused", lambda: all(ask("b.example").status == 503 for _ in range(50)))
+
+
+@needs_tls
+@pytest.mark.parametrize("restart", [False, True])
+def test_a_site_is_suspended_while_lighttpd_stalls(s, restart):
+    """The copy with the old settings served it for ever."""
+    download = download_across_a_reload(s)
+    os.kill(s.server, signal.SIGSTOP)
+    change(s, "suspended = yes")
+    wait_for("the signal", lambda: re.search(r"ShdPnd:\t0+200", pathlib.Path(f"/proc/{s.server}/status").read_text()))
+    time.sleep(STALL_S)
+    if restart:
+        assert s.ctl("restart", "https").returncode == 0
+    meanwhile = wait_for("a report", lambda: report(s))
+    os.kill(s.server, signal.SIGCONT)
+    wait_until_suspended(s)
+    assert "suspended" not in meanwhile, "a restore would have begun"
+    assert len(download.read()) == LARGE
+    wait_for("the end of all copies", lambda: not copies(s))
+
+
+@needs_tls
+def test_slow_downloads_do_not_hold_up_a_suspension(s):
+    """Any client could, for an hour."""
+    oldest, *others = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
+    change(s, "suspended = yes")
+    wait_until_suspended(s)
+    assert [len(download.read()) for download in others] == [LARGE] * len(others)
+    assert len(oldest.read(LARGE)) < LARGE
