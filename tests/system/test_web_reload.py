@@ -9,10 +9,11 @@ import time
 import pytest
 
 from supervised import children_of_all, wait_for
-from test_https import Inside, ask, change_cluster, needs_tls, pytestmark, secure_site, shipped  # noqa: F401
+from test_https import Inside, ask, certificate, change_cluster, names, needs_tls, own_pair, pytestmark, secure_site, shipped  # noqa: F401
 
 LARGE = 30_000_000
 COPIES_MAX = 5
+GRACE_S = 60
 STALL_S = 7  # more than FORK_MS
 
 
@@ -77,8 +78,44 @@ def test_a_site_is_suspended_while_lighttpd_stalls(s, restart):
 @needs_tls
 def test_slow_downloads_do_not_hold_up_a_suspension(s):
     """Any client could, for an hour."""
+    began = time.monotonic()
     oldest, *others = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
     change(s, "suspended = yes")
+    assert s.ctl("restart", "https").returncode == 0
     wait_until_suspended(s)
+    assert time.monotonic() - began > GRACE_S
     assert [len(download.read()) for download in others] == [LARGE] * len(others)
     assert len(oldest.read(LARGE)) < LARGE
+
+
+@needs_tls
+def test_a_certificate_waits_for_slow_downloads(s, tmp_path):
+    """With a stranger's downloads in the other copies, renewals cut off the oldest."""
+    downloads = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
+    assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example", "new.example")).returncode == 0
+    time.sleep(GRACE_S + STALL_S)
+    assert len(copies(s)) == COPIES_MAX and "new.example" not in names("b.example")
+    assert "has not reloaded yet" in s.status("https")["why"]
+    assert "reloading" not in report(s), "a restore would wait"
+    assert s.ctl("restart", "https").returncode == 0
+    assert [len(download.read()) for download in downloads] == [LARGE] * COPIES_MAX
+    wait_for("the certificate", lambda: "new.example" in names("b.example"))
+
+
+@needs_tls
+def test_a_site_is_suspended_while_https_is_stopped(s):
+    download_across_a_reload(s).read()
+    assert s.ctl("stop", "https").returncode == 0
+    change(s, "suspended = yes")
+    assert s.ctl("start", "https").returncode == 0
+    wait_until_suspended(s)
+
+
+@needs_tls
+def test_settings_that_do_not_come_into_force_are_an_alarm(s):
+    os.kill(s.server, signal.SIGSTOP)
+    change(s, "suspended = yes")
+    wait_for("the alarm", lambda: "lighttpd does not reload" in (s.status("https").get("alarm") or ""), 240)
+    os.kill(s.server, signal.SIGCONT)
+    wait_until_suspended(s)
+    wait_for("its end", lambda: not s.status("https").get("alarm"))

@@ -22,6 +22,7 @@
 
 #include "services/web/certificates/pair.h"
 #include "services/web/https/feature.h"
+#include "services/web/https/pending.h"
 #include "services/web/https/reload.h"
 #include "services/web/https/trial.h"
 #include "src/base/log.h"
@@ -40,7 +41,7 @@
 #define ASK_MS	    2000
 #define WEB_GROUP   33 /* www-data, as which lighttpd reads them */
 #define WEB_SERVER  "lighttpd"
-#define WEB_CONF    "/run/lighttpd/lighttpd.conf" /* lighttpd.service */
+#define OVERDUE_MS  120000 /* more than a reload waits for room */
 
 /* A site's certificate in the store. */
 struct candidate {
@@ -53,9 +54,10 @@ struct candidate {
 struct https {
 	struct worker_context context;
 	const char *store, *place;
-	struct stat conf_seen;
-	uint8_t conf_digest[DIGEST_BYTES]; /* of what the web server goes by; 0: not known yet */
-	bool settled;			   /* the web server had time to start after us */
+	struct pending pending;
+	uint64_t reloading_ms; /* since when; 0: it is not */
+	bool overdue;
+	bool settled;	      /* the web server had time to start after us */
 	struct timespec seen; /* the store's own time: when a file in it was last replaced */
 	bool complete;	      /* … and all were copied then */
 	struct candidate candidate[CLUSTER_SHARES_MAX];
@@ -119,6 +121,9 @@ static bool install(struct https *https, const char *site, enum trial trial)
 	snprintf(path, sizeof(path), "%s/%s.pem", https->place, site);
 	snprintf(conf, sizeof(conf), "%s/%s.conf", https->place, site);
 	snprintf(line, sizeof(line), "ssl.pemfile = \"%s\"\n", path);
+	/* nginx reads a certificate when it needs it. */
+	if (trial == TRIAL_PASSED && !web_settings(https->context.cluster)->front)
+		pending_add_certificate(&https->pending);
 	if (trial == TRIAL_PASSED && rename(staged, path) == 0 &&
 	    pair_write(conf, line, strlen(line), WEB_GROUP) == 0)
 		return true;
@@ -132,6 +137,10 @@ static void raise_alarm(const struct https *https)
 {
 	char text[ALARM_BYTES] = "";
 
+	if (https->overdue)
+		snprintf(text, sizeof(text),
+			 "https: " WEB_SERVER
+			 " does not reload: check the file server, then restart " WEB_SERVER);
 	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
 		const enum trial trial = https->candidate[i].trial;
 		const size_t used = strlen(text);
@@ -144,7 +153,7 @@ static void raise_alarm(const struct https *https)
 	worker_alarm(text, false);
 }
 
-/* Whether lighttpd has to know. */
+/* Whether any is new. */
 static bool copy_all(struct https *https)
 {
 	const char *site[CLUSTER_SHARES_MAX];
@@ -208,7 +217,8 @@ static bool tell_web_server(const struct https *https)
 	const pid_t pid = server.pid;
 	if (pid == 0 || strcmp(server.state, "ready") != 0)
 		return pid == 0 || !https->settled;
-	return reload_begin(https->place, pid);
+	/* Certificates come unattended, and can wait. Only the operator changes settings. */
+	return reload_begin(https->place, pid, pending_has(&https->pending, PENDING_SETTINGS));
 }
 
 /* For a site that has none here, and for who names no site at all: that of the first site, who gets
@@ -235,43 +245,6 @@ static int make_default(const struct https *https)
 			n = get(from, text);
 	}
 	return n > 0 ? pair_write(path, text, (size_t)n, WEB_GROUP) : -1;
-}
-
-/* False: it cannot be read. */
-static bool digest_of(const char *path, uint8_t digest[DIGEST_BYTES])
-{
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	crypto_generichash_state state;
-	uint8_t bytes[4096];
-	ssize_t n = -1;
-
-	crypto_generichash_init(&state, NULL, 0, DIGEST_BYTES);
-	while (fd >= 0 && (n = read(fd, bytes, sizeof(bytes))) > 0)
-		crypto_generichash_update(&state, bytes, (size_t)n);
-	crypto_generichash_final(&state, digest, DIGEST_BYTES);
-	if (fd >= 0)
-		close(fd);
-	return n == 0;
-}
-
-/* Whether the web server's configuration says something else than when it started, or was last
- * told. It is written at each of its starts. `reloaded`: what is seen for the first time came
- * later. */
-static bool has_new_conf(struct https *https, bool reloaded)
-{
-	uint8_t digest[DIGEST_BYTES];
-	struct stat st;
-
-	if (stat(WEB_CONF, &st) < 0 ||
-	    (st.st_ino == https->conf_seen.st_ino &&
-	     memcmp(&st.st_mtim, &https->conf_seen.st_mtim, sizeof(st.st_mtim)) == 0) ||
-	    !digest_of(WEB_CONF, digest))
-		return false;
-	const bool known = !sodium_is_zero(https->conf_digest, DIGEST_BYTES),
-		   same = memcmp(digest, https->conf_digest, DIGEST_BYTES) == 0;
-	https->conf_seen = st;
-	memcpy(https->conf_digest, digest, DIGEST_BYTES);
-	return known ? !same : reloaded;
 }
 
 static void say(const struct https *https, bool reloading)
@@ -331,8 +304,41 @@ static void take_sites(struct https *https, const struct cluster *before)
 	}
 }
 
-/* Returns when told to stop. `changed`: the web server may not know all of them. */
-static void follow(struct https *https, bool changed, int signals)
+static void watch_delay(struct https *https, bool reloading)
+{
+	const uint64_t now_ms = loop_now_ms();
+	const bool was_overdue = https->overdue;
+
+	if (!reloading)
+		https->reloading_ms = 0;
+	else if (https->reloading_ms == 0)
+		https->reloading_ms = now_ms;
+	https->overdue = reloading && now_ms >= https->reloading_ms + OVERDUE_MS;
+	if (https->overdue != was_overdue)
+		raise_alarm(https);
+}
+
+/* A certificate that waits for its reload holds up no restore, and needs no person. */
+static void update_web_server(struct https *https)
+{
+	struct pending *pending = &https->pending;
+
+	if (pending_has(pending, PENDING_SETTINGS))
+		publish_reloading();
+	if (pending_has(pending, PENDING_SETTINGS | PENDING_CERTIFICATES) && tell_web_server(https))
+		pending_clear(pending);
+	const bool reloading =
+		!reload_finish(https->place) || pending_has(pending, PENDING_SETTINGS);
+	if (reloading)
+		publish_reloading();
+	else
+		publish_suspended(https->context.cluster);
+	watch_delay(https, reloading);
+	say(https, reloading || pending_has(pending, PENDING_CERTIFICATES));
+}
+
+/* Returns when told to stop. */
+static void follow(struct https *https, int signals)
 {
 	struct pollfd wait = {.fd = signals, .events = POLLIN};
 	enum worker_order order = WORKER_NO_ORDER;
@@ -343,36 +349,25 @@ static void follow(struct https *https, bool changed, int signals)
 			take_sites(https, before);
 			make_default(https);
 		}
-		/* nginx reads a certificate when it needs it. */
-		changed |= copy_all(https) && make_default(https) == 0 &&
-			   !web_settings(https->context.cluster)->front;
-		changed |= has_new_conf(https, order == WORKER_RELOAD);
-		if (changed)
-			publish_reloading();
-		changed = changed && !tell_web_server(https);
-		const bool reloading = !reload_finish(https->place) || changed;
-		if (reloading)
-			publish_reloading();
-		else
-			publish_suspended(https->context.cluster);
+		if (copy_all(https))
+			make_default(https);
+		pending_check_settings(&https->pending, order == WORKER_RELOAD);
+		update_web_server(https);
 		https->settled = true;
-		say(https, reloading);
 		poll(&wait, 1, LOOK_MS);
 		order = worker_order(signals);
 	} while (order != WORKER_STOP);
 }
 
-/* Who visits first after a start is to see the right ones. Whether any is new. */
-static bool wait_for_store(struct https *https, int signals)
+/* Who visits first after a start is to see the right ones. */
+static void wait_for_store(struct https *https, int signals)
 {
 	const uint64_t end_ms = loop_now_ms() + PATIENCE_MS;
 	struct pollfd wait = {.fd = signals, .events = POLLIN};
-	bool changed = false;
 
 	do
-		changed |= copy_all(https);
+		copy_all(https);
 	while (!https->complete && loop_now_ms() < end_ms && poll(&wait, 1, RETRY_MS) == 0);
-	return changed;
 }
 
 int https_worker(int argc, char **argv)
@@ -391,7 +386,8 @@ int https_worker(int argc, char **argv)
 	if (signals < 0)
 		return 1;
 	take_sites(&https, NULL);
-	const bool changed = wait_for_store(&https, signals);
+	https.settled = pending_load(&https.pending, https.place);
+	wait_for_store(&https, signals);
 	if (make_default(&https) < 0)
 		return 1;
 	snprintf(draft, sizeof(draft), "%s/.draft", https.place);
@@ -401,6 +397,6 @@ int https_worker(int argc, char **argv)
 		return 1;
 	}
 	worker_ready();
-	follow(&https, changed, signals); /* when we were restarted, lighttpd runs already */
+	follow(&https, signals);
 	return 0;
 }

@@ -111,27 +111,28 @@ bool reload_finish(const char *place)
 }
 
 /* A lighttpd that cannot fork takes no client until all its requests have ended. Any client can
- * keep a copy alive, so we do not wait for long. False: there is no room yet. */
-static bool make_room(pid_t server)
+ * keep a copy alive, so an urgent reload does not wait for long. False: there is no room yet. */
+static bool make_room(pid_t server, bool urgent)
 {
 	const struct copies copies = copies_of(server);
 
 	if (copies.count < COPIES_MAX)
 		return true;
 	kill(server, SIGCHLD); /* it has missed those that ended while it started */
-	if (now_ms() >= start_ms(copies.oldest) + GRACE_MS && kill(copies.oldest, SIGTERM) == 0)
+	if (urgent && now_ms() >= start_ms(copies.oldest) + GRACE_MS &&
+	    kill(copies.oldest, SIGTERM) == 0)
 		log_warnx("cutting off the requests that have outlasted %d reloads of lighttpd",
 			  COPIES_MAX);
 	return false;
 }
 
-bool reload_begin(const char *place, pid_t server)
+bool reload_begin(const char *place, pid_t server, bool urgent)
 {
 	char path[PAIR_PATH_BYTES], note[64];
 	const uint64_t told_ms = now_ms();
 
 	/* While it starts, the signal would kill it. */
-	if (!reload_finish(place) || !has_usr1(server, "\nSigCgt:") || !make_room(server))
+	if (!reload_finish(place) || !has_usr1(server, "\nSigCgt:") || !make_room(server, urgent))
 		return false;
 	snprintf(path, sizeof(path), NOTE, place);
 	snprintf(note, sizeof(note), "%d %" PRIu64 "\n", server, told_ms);

@@ -14,8 +14,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Waits a few seconds for its end. False: it cannot begin now. */
-bool reload_begin(const char *place, pid_t server);
+/* Waits a few seconds for its end. Only an `urgent` one may cut off requests to make room for its
+ * copy. False: it cannot begin now. */
+bool reload_begin(const char *place, pid_t server, bool urgent);
 /* Call this regularly. False: the old configuration may still get new clients. */
 bool reload_finish(const char *place);
 
