@@ -795,6 +795,7 @@ static void look_at(struct client *client)
 	socklen_t bytes = sizeof(peer);
 
 	client->right = RIGHT_NONE;
+	client->who[0] = '\0';
 	if (getsockopt(client->watch.fd, SOL_SOCKET, SO_PEERCRED, &peer, &bytes) == 0)
 		client->right = caller_right(server.supervisor, peer.pid, client->who);
 }

@@ -496,3 +496,14 @@ def test_who_waits_for_himself_is_told_at_once():
         s.wait_state("first", "ready")
         s.wait_state("second", "ready")
         wait_for("the answer", lambda: "second starts once first is ready, whose own start waits" in s.ctl("log", "first").stdout)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes a pid namespace")
+def test_an_operator_is_not_taken_for_the_service_that_asked_before_him():
+    """In a container he was told that he waits for himself."""
+    services = {"asks": f"kind = oneshot\nrestart = never\nstart = /bin/sh -c \"{BINARY} status --run=@RUN@; exit 0\"\ncontrol = read\n"}
+    with Supervised(services, "asks log", namespace=True) as s:
+        s.wait_state("asks", "ready")
+        for verb in ("stop", "start") * 3:
+            done = s.ctl(verb, "asks")
+            assert done.returncode == 0, done.stderr
