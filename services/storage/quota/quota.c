@@ -258,12 +258,15 @@ static void wait_without(struct worker_context *context, int reload)
 {
 	const struct cluster_node *self = context->self, *peer = context->peer;
 	const bool is_first = peer && self->id < peer->id;
-	char way[128] = "restart this node", text[200];
+	char way[256] = "restart this node", text[320];
 
-	if (peer)
+	if (peer) {
+		const char *first = is_first ? self->name : peer->name;
+		const char *second = is_first ? peer->name : self->name;
 		snprintf(way, sizeof(way),
-			 "switch %s off, then %s, and on again the other way round",
-			 is_first ? peer->name : self->name, is_first ? self->name : peer->name);
+			 "power off %s, then %s; start %s, and %s when the sites are back", second,
+			 first, first, second);
+	}
 	snprintf(text, sizeof(text), "quota: the filesystem does not count yet what sites fill: %s",
 		 way);
 	for (;; worker_pause(context, reload, -1)) {
