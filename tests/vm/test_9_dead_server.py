@@ -1,4 +1,4 @@
-"""A PHP machine whose NFS servers are both gone, with a reader that waits for them: it still powers off by itself.
+"""Both NFS servers are gone. A web node keeps responding, and a php node with a reader that waits for them still powers off.
 
 The last of the tests of the cluster: it leaves that without its data machines.
 """
@@ -7,7 +7,27 @@ import contextlib
 import threading
 import time
 
-from nodes import agent, wait_for
+from nodes import BOOT_S, agent, of_role, wait_for
+
+
+def test_a_web_node_refuses_a_site_for_as_long_as_its_server_is_silent(cluster):
+    """The forced unmount ends the probe's request too. That was taken for a response, and lighttpd waited again, with all other sites."""
+    def count(text):
+        return cluster.do("web1", "log", "share@a.example").count(text)
+    cluster.wait_home()
+    for node in of_role("data"):
+        cluster.demo("cut", node)
+    try:
+        wait_for("the silence", lambda: cluster.service("web1", "share@a.example")["why"] == "the server does not answer")
+        returns = count("answers again")
+        for _ in range(8):
+            assert cluster.get()[0] == 503
+            time.sleep(1)
+        assert count("answers again") == returns
+    finally:
+        cluster.demo("heal")
+    wait_for("the site", lambda: cluster.get()[0] == 200, BOOT_S)
+    cluster.wait_home()
 
 
 def test_it_powers_off_and_says_what_it_waits_for(cluster, measured):

@@ -14,6 +14,9 @@
 #include "src/base/loop.h"
 
 #define ANSWER_MS 500 /* any later one is waited for in vain, if the server moves */
+#define AGAIN_MS  100
+/* The kernel's own ERESTARTSYS. A request that a forced unmount ends returns it to the caller. */
+#define FORCED 512
 
 /* One byte for each answer. A byte in `requests` makes it ask at once. */
 static void ask_for_ever(const char *directory, int interval_ms, int answers, int requests)
@@ -22,13 +25,14 @@ static void ask_for_ever(const char *directory, int interval_ms, int answers, in
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	for (;;) {
-		/* EIO: the question was ended by force, and nobody has answered it. */
-		char byte = statfs(directory, &status) == 0 || errno != EIO ? '+' : '-';
+		const int error = statfs(directory, &status) == 0 ? 0 : errno;
+		const char byte = error == FORCED || error == EIO ? '-' : '+';
 		if (write(answers, &byte, 1) < 0)
 			_exit(0);
 		struct pollfd wait = {.fd = requests, .events = POLLIN};
 		char bytes[64];
-		if (poll(&wait, 1, interval_ms) <= 0)
+		/* After a whole interval, the next forced unmount would end the request at once. */
+		if (poll(&wait, 1, error == FORCED ? AGAIN_MS : interval_ms) <= 0)
 			continue;
 		if (read(requests, bytes, sizeof(bytes)) <= 0)
 			_exit(0);
