@@ -26,6 +26,7 @@ static void ask_for_ever(const char *directory, int interval_ms, int answers, in
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	for (;;) {
 		const int error = statfs(directory, &status) == 0 ? 0 : errno;
+		/* Any other error counts as a response of the server. */
 		const char byte = error == FORCED || error == EIO ? '-' : '+';
 		if (write(answers, &byte, 1) < 0)
 			_exit(0);
