@@ -99,7 +99,7 @@ def test_a_link_swapped_in_during_a_backup_leads_to_no_other_site(h):
     node = h.nodes[h.active()].supervised
 
     def is_read():
-        return "/d/large" in subprocess.run(["ls", "-l", *(f"/proc/{pid}/fd" for pid in node.processes())], capture_output=True, text=True).stdout
+        return b"/d/large" in subprocess.run(["ls", "-l", *(f"/proc/{pid}/fd" for pid in node.processes())], capture_output=True).stdout
 
     def swap():
         wait_for("restic", is_read)
