@@ -26,6 +26,7 @@ PARTS = {
     "machines": "needs an image or a single machine",
 }
 REPORTS_MAX = 2  # of a session: the first failures are the ones to read
+CONSOLE_LINES = 60
 RENEWALS_MAX = 5  # a new cluster takes a minute or two, and a broken product fails in each one
 
 running = []  # the cluster, from before it starts
@@ -128,5 +129,7 @@ def pytest_runtest_makereport(item, call):
     if report.failed and running and len(reports) < REPORTS_MAX:
         reports.append(item.name)
         report.sections.append(("the machines", running[0].describe()))
+    if report.failed and part_of(item) == "scenarios":  # a fixture that several tests share does not see their failures
+        report.sections += kernel_faults.console_ends(CONSOLE_LINES).items()
     if report.failed and running and part_of(item) == "cluster":
         failures.append(item.originalname)

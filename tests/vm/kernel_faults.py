@@ -66,3 +66,13 @@ def take(*allowed):
         reports = [fault.report for fault in pending if fault.kind not in allowed]
         pending.clear()
     return reports
+
+
+def console_ends(lines):
+    """The last lines of each console that still exists, by its path."""
+    ends = {}
+    with lock:
+        for path in sorted(path for pattern in patterns for path in glob.glob(pattern)):
+            with contextlib.suppress(FileNotFoundError), open(path, encoding="utf-8", errors="replace") as file:
+                ends[path] = "".join(collections.deque(file, lines))
+    return ends
