@@ -1,4 +1,4 @@
-"""Finds kernel faults on the machines' consoles. conftest.py fails the test during which one appears.
+"""Watches the machines' consoles. conftest.py fails the test during which a kernel fault appears, and shows their ends if a scenario fails.
 
 A console survives a power cut. The kernel prints its errors there, and the service `kernel` adds the warnings.
 """
