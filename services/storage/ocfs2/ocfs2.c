@@ -19,6 +19,8 @@
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/ocfs2/feature.h"
 #include "services/storage/ocfs2/inode_cache.h"
+#include "services/storage/ocfs2/repair.h"
+#include "services/storage/ocfs2/superblock.h"
 #include "services/storage/ocfs2/upgrade.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -35,7 +37,6 @@
 #define WINDOW_MAX_MIB	 64
 #define UMOUNT_RETRIES	 50
 #define UMOUNT_RETRY_MS	 100
-#define FSCK_ROUNDS	 5 /* each replays a journal at most, and ends there */
 
 /* 1: there is an OCFS2, 0: there is none, -1: unreadable (said). */
 static int has_filesystem(int64_t *size_bytes)
@@ -72,11 +73,11 @@ static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
 			      size_bytes < SMALL_BYTES ? "size=8M" : "size=64M",
 			      "-T",
 			      "mail",
-			      "--fs-features=discontig-bg,usrquota",
+			      "--fs-features=discontig-bg,usrquota,norefcount",
 			      "--cluster-stack=" CLUSTER_STACK,
 			      cluster_name,
 			      "-L",
-			      "shared",
+			      SUPER_LABEL,
 			      DRBD_DEVICE,
 			      NULL};
 	log_info(DRBD_DEVICE " is blank: making an OCFS2 filesystem");
@@ -207,41 +208,6 @@ static bool is_in_use(void)
 	return linked;
 }
 
-/* It asks on its input, also with -y, whether really nobody has the filesystem mounted: it knows
- * nothing of our lock manager. */
-static int fsck(void)
-{
-	char *const argv[] = {FSCK, "-f", "-F", "-y", DRBD_DEVICE, NULL};
-	int input[2];
-
-	if (pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2 ||
-	    dup2(input[0], STDIN_FILENO) < 0) {
-		log_warn("prepare the answer for " FSCK);
-		return -1;
-	}
-	close(input[0]);
-	close(input[1]);
-	return subprocess_run(argv);
-}
-
-/* Once it has replayed a journal it begins anew, has forgotten the -F, and ends for want of a
- * cluster: the next round does the rest. */
-static int check(void)
-{
-	int rc = -1;
-
-	if (is_in_use())
-		return 1;
-	for (int i = 0; i < FSCK_ROUNDS && (rc < 0 || rc > FSCK_CORRECTED); i++)
-		rc = fsck();
-	if (rc < 0 || rc > FSCK_CORRECTED) {
-		log_warnx(FSCK " ended with %d", rc);
-		return 1;
-	}
-	log_info("the filesystem is sound; what was mended stands above");
-	return 0;
-}
-
 int ocfs2_worker(int argc, char **argv)
 {
 	const char *verb = argc >= 2 ? argv[1] : "";
@@ -253,7 +219,7 @@ int ocfs2_worker(int argc, char **argv)
 	if (argc == 3 && strcmp(verb, "umount") == 0)
 		return umount_filesystem(argv[2]);
 	if (argc == 2 && strcmp(verb, "check") == 0)
-		return check();
+		return is_in_use() || !repair_filesystem(DRBD_DEVICE);
 	log_warnx("expected format, mount DIR, umount DIR, or check; found \"%s\"", verb);
 	return 2;
 }

@@ -9,17 +9,22 @@
 
 #define SUPER_AT	8192
 #define SUPER_SIGNATURE "OCFSV2"
-#define INCOMPAT_AT	0xe0
-#define INCOMPAT_LOCAL	0x0008U
-#define INCOMPAT_STACK	0x0080U /* a cluster manager in user space */
+#define SUPER_LABEL	"shared"
+
+/*
+ * tunefs.ocfs2 asks a cluster manager that we lack, unless the filesystem is marked as local to one
+ * machine. No release mounts it with that mark. The label tells who has set it.
+ */
+enum superblock_owner { OWNER_CLUSTER, OWNER_UPGRADE, OWNER_REPAIR };
 
 struct ocfs2_block {
 	_Alignas(OCFS2_BLOCK_BYTES) uint8_t byte[OCFS2_BLOCK_BYTES];
 };
 
 struct superblock {
-	bool local; /* it belongs to one machine */
+	enum superblock_owner owner;
 	bool quotas;
+	bool reflinks;	    /* the feature refcount */
 	bool copies;	    /* of the superblock, for emergencies */
 	bool discontiguous; /* the feature discontig-bg */
 	int64_t bytes;
@@ -32,5 +37,9 @@ int ocfs2_read_block(int device, uint64_t number, const char *signature, struct 
 int ocfs2_write_block(int device, uint64_t number, const struct ocfs2_block *block);
 int superblock_read(int device, struct superblock *super);
 int superblock_set_clusters(int device, uint32_t clusters);
+
+/* These two return false after a message. The second needs a filesystem that is not mounted. */
+bool superblock_load(const char *device, struct superblock *super);
+bool superblock_set_owner(const char *device, enum superblock_owner owner);
 
 #endif

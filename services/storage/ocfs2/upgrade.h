@@ -10,9 +10,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_UPGRADE_H
 #define SUPERVISOR_SERVICES_OCFS2_UPGRADE_H
 
-#define FSCK	       "/usr/sbin/fsck.ocfs2"
-#define FSCK_CORRECTED 3 /* its exit codes up to that: nothing is left to correct */
-
 /*
  * On the one node that formats, before its lock manager starts: the other one cannot come to mount
  * it meanwhile. If that one was switched off last, it needs no consent, and nothing is done.

@@ -1,0 +1,140 @@
+#include "services/storage/ocfs2/repair.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "services/storage/ocfs2/superblock.h"
+#include "src/base/log.h"
+#include "src/base/subprocess.h"
+
+#define ROUNDS	      10
+#define REPLAY_ROUNDS 3
+#define TUNEFS_ROUNDS 100
+#define KILLED	      128
+/* fsck.ocfs2 would append zeros to a sound file that has space reserved past its end. */
+#define DECLINED "[INODE_SPARSE_SIZE] "
+
+struct dialogue {
+	int from, to;
+	unsigned long corrections;
+	char line[2 * PATH_MAX];
+	size_t length;
+};
+
+static bool line_ends_with(const struct dialogue *d, const char *end)
+{
+	const size_t length = strlen(end);
+
+	return d->length >= length && memcmp(d->line + d->length - length, end, length) == 0;
+}
+
+/* A question ends with its default, and is the last output until one byte is read. */
+static void answer(struct dialogue *d)
+{
+	if (!line_ends_with(d, " <y> ") && !line_ends_with(d, " <n> "))
+		return;
+	const bool declined = strncmp(d->line, DECLINED, strlen(DECLINED)) == 0;
+	d->corrections += !declined;
+	if (write(d->to, declined ? "n" : "y", 1) != 1)
+		log_warn("answer " FSCK);
+}
+
+static void converse(struct dialogue *d)
+{
+	char chunk[PIPE_BUF];
+
+	for (ssize_t got; (got = read(d->from, chunk, sizeof(chunk))) > 0;) {
+		fwrite(chunk, 1, (size_t)got, stdout);
+		fflush(stdout);
+		for (ssize_t i = 0; i < got; i++) {
+			if (chunk[i] == '\n' || d->length == sizeof(d->line))
+				d->length = 0;
+			if (chunk[i] != '\n')
+				d->line[d->length++] = chunk[i];
+		}
+		answer(d);
+	}
+}
+
+/* -F: it knows nothing of our lock manager, and asks whether really nobody has it mounted. */
+static int fsck(const char *device, const char *options, unsigned long *corrections)
+{
+	const char *const argv[] = {FSCK, options, device, NULL};
+	struct dialogue d = {0};
+	int input[2];
+	pid_t pid;
+
+	if (pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2)
+		fatal("prepare the input of " FSCK);
+	d.to = input[1];
+	d.from = subprocess_open(
+		&(struct subprocess){.argv = (char *const *)(uintptr_t)argv, .input = input[0]},
+		&pid);
+	if (d.from < 0)
+		fatal("start " FSCK);
+	converse(&d);
+	close(d.from);
+	close(input[0]);
+	close(input[1]);
+	*corrections = d.corrections;
+	return subprocess_wait(pid);
+}
+
+static bool remove_reflinks(const char *device)
+{
+	const char *const argv[] = {TUNEFS, "--yes", "--fs-features=norefcount", device, NULL};
+	unsigned long corrections;
+	int code = KILLED;
+
+	log_info("removing all reflinks");
+	/* tunefs.ocfs2 needs clean journals. Without -f, fsck.ocfs2 does no more than that. */
+	for (int i = 0; i < REPLAY_ROUNDS && fsck(device, "-F", &corrections) != 0; i++)
+		;
+	if (!superblock_set_owner(device, OWNER_REPAIR))
+		return false;
+	/* It aborts after a group of files whose counts were too high. That group is done. */
+	for (int i = 0; i < TUNEFS_ROUNDS && code >= KILLED; i++)
+		code = subprocess_run((char *const *)(uintptr_t)argv);
+	if (code != 0)
+		log_warnx(TUNEFS " ended with %d. If it lacks space: reboot, delete files, and "
+				 "repeat the repair",
+			  code);
+	return code == 0;
+}
+
+/* After it has replayed a journal, it begins again without the -F and fails. So a failure too is
+ * followed by another round. */
+static bool check_until_clean(const char *device)
+{
+	struct superblock super;
+	unsigned long corrections;
+	int code = 0;
+
+	for (int i = 0; i < ROUNDS; i++) {
+		code = fsck(device, "-fF", &corrections);
+		if (code == 0 && corrections == 0)
+			return true;
+		if (code >= KILLED && superblock_load(device, &super) && super.reflinks &&
+		    !remove_reflinks(device))
+			return false;
+	}
+	log_warnx("errors are left after %d rounds; " FSCK " ended with %d", ROUNDS, code);
+	return false;
+}
+
+bool repair_filesystem(const char *device)
+{
+	struct superblock super;
+	const bool clean = check_until_clean(device);
+
+	if (!superblock_load(device, &super) ||
+	    (super.owner != OWNER_CLUSTER && !superblock_set_owner(device, OWNER_CLUSTER)))
+		return false;
+	if (clean)
+		log_info("the filesystem is sound; the lines above show what was repaired");
+	return clean;
+}
