@@ -87,9 +87,16 @@ int tree_walk_entries(int fd, int depth, void *owner, tree_each_entry *each)
 	if (!dir)
 		return own < 0 ? -1 : tree_close(own, -1);
 	int result = 0;
-	for (struct dirent *entry; result == 0 && (entry = readdir(dir));)
+	while (result == 0) {
+		errno = 0;
+		const struct dirent *entry = readdir(dir);
+		if (!entry) {
+			result = errno ? -1 : 0;
+			break;
+		}
 		if (!is_dots(entry->d_name))
 			result = each(owner, own, entry, depth);
+	}
 	int saved = errno;
 	closedir(dir);
 	errno = saved;
@@ -151,7 +158,7 @@ static int remove_one(void *owner, int fd, const char *name, int depth)
 		return result;
 	if (depth == TREE_DEPTH_MAX)
 		return lift(owner, fd, name);
-	if (tree_walk_below(fd, name, depth, owner, remove_one) < 0)
+	if (tree_walk_below(fd, name, depth, owner, remove_one) < 0 && errno != EIO)
 		return -1;
 	return unlinkat(fd, name, AT_REMOVEDIR);
 }
@@ -170,8 +177,9 @@ int tree_remove(int directory_fd, const char *name)
 		lifted = removal.lifted;
 		result = tree_walk(removal.top, 0, &removal, remove_one);
 	} while (result == 0 && removal.lifted != lifted);
-	return tree_close(removal.top, result) < 0 ? -1
-						   : unlinkat(directory_fd, name, AT_REMOVEDIR);
+	if (tree_close(removal.top, result) < 0 && errno != EIO)
+		return -1;
+	return unlinkat(directory_fd, name, AT_REMOVEDIR);
 }
 
 static int measure_one(void *owner, int fd, const char *name, int depth)

@@ -31,7 +31,10 @@ int tree_open_path(const char *path);
 int tree_close(int fd, int result);
 /* Whether there is anything of that name. */
 bool tree_has(int directory_fd, const char *name);
-/* Removes name with all it holds, at any depth; done as well if it is not there. -1 with errno. */
+/*
+ * Removes name with all it holds, at any depth; done as well if it is not there. -1 with errno.
+ * The data nodes' kernel lets uid 0 remove a damaged directory (EIO) that is not empty.
+ */
 int tree_remove(int directory_fd, const char *name);
 /* What is in an open directory and all below. -1 with errno. */
 int tree_measure(int fd, struct tree_count *count);

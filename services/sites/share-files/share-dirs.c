@@ -34,8 +34,8 @@ static int make_shares(const struct worker_context *context, int root_fd, gid_t 
 		if (share->address->prefer != context->self || site_can_rest(share))
 			continue;
 		if (make_share(root_fd, share, group) < 0) {
-			/* On a full disk the other sites are served; nfsd@ asks for this one again. */
-			if (errno != ENOSPC && errno != EDQUOT)
+			/* With a full disk or a damaged directory, the other sites are served. */
+			if (errno != ENOSPC && errno != EDQUOT && errno != EIO)
 				result = 1;
 			log_warn("make share %s", share->name);
 		}
