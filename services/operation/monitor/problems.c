@@ -72,10 +72,10 @@ static bool names(const char *text, const char *site)
 /* Several nodes raise these for one cause. */
 static bool is_shared(const char *kind)
 {
-	static const char *const shared[] = {"backup", "certificate", "database",   "floating-ip",
-					     "full",   "mail",	      "nameserver", "nearly-full",
-					     "notify", "quota",	      "syslog",	    "tunnel",
-					     "updates"};
+	static const char *const shared[] = {"backup",	    "certificate", "damaged", "database",
+					     "floating-ip", "full",	   "mail",    "nameserver",
+					     "nearly-full", "notify",	   "quota",   "syslog",
+					     "tunnel",	    "updates"};
 
 	for (size_t i = 0; i < sizeof(shared) / sizeof(*shared); i++)
 		if (strcmp(kind, shared[i]) == 0)

@@ -1,0 +1,112 @@
+#include "services/storage/scrub/findings.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/base/replace.h"
+#include "src/base/small_file.h"
+
+#define COUNT_BYTES 24
+
+void damage_add(struct damage *damage, const char *path)
+{
+	const size_t bytes = strlen(path) + 1;
+
+	damage->count++;
+	if (bytes > sizeof(damage->paths) - damage->bytes)
+		return;
+	memcpy(damage->paths + damage->bytes, path, bytes);
+	damage->bytes += bytes;
+}
+
+const char *damage_next(const struct damage *damage, const char *previous)
+{
+	const char *next = previous ? previous + strlen(previous) + 1 : damage->paths;
+
+	return next < damage->paths + damage->bytes ? next : NULL;
+}
+
+const char *findings_path(const char *folder, const char *name)
+{
+	static char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", folder, name);
+	return path;
+}
+
+bool findings_read(const char *name, struct damage *damage)
+{
+	static char text[COUNT_BYTES + sizeof(damage->paths) + 1];
+	const ssize_t got =
+		small_file_read(AT_FDCWD, findings_path(SCRUB_DAMAGED, name), text, sizeof(text));
+
+	damage->count = damage->bytes = 0;
+	if (got < 0 && errno == ENOENT)
+		return false;
+	for (const char *at = text + strlen(text) + 1; at < text + got; at += strlen(at) + 1)
+		damage_add(damage, at);
+	if (damage->bytes == 0)
+		damage_add(damage, SCRUB_UNKNOWN);
+	const unsigned long count = strtoul(text, NULL, 10);
+	damage->count = count > damage->count ? count : damage->count;
+	return true;
+}
+
+time_t findings_checked(const char *name)
+{
+	struct stat st;
+
+	return stat(findings_path(SCRUB_CHECKED, name), &st) == 0 ? st.st_mtime : 0;
+}
+
+static bool make_folders(void)
+{
+	static const char *const folders[] = {SCRUB_FOLDER, SCRUB_CHECKED, SCRUB_DAMAGED,
+					      SCRUB_REQUESTS};
+
+	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++) {
+		if (mkdir(folders[i], 0700) < 0 && errno != EEXIST) {
+			log_warn("make %s", folders[i]);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* The draft is outside the folder, whose names are all taken for records. */
+static bool store(const char *folder, const char *name, const void *data, size_t bytes)
+{
+	char draft[PATH_MAX];
+
+	snprintf(draft, sizeof(draft), "%s-%s.new", folder, name);
+	const char *path = findings_path(folder, name);
+	if (replace_file(AT_FDCWD, path, data, bytes,
+			 &(struct replace_options){.draft = draft, .mode = 0600}) == 0)
+		return true;
+	log_warn("write %s", path);
+	return false;
+}
+
+bool findings_write(const char *name, const struct damage *damage)
+{
+	static char text[COUNT_BYTES + sizeof(damage->paths)];
+	const size_t length = (size_t)snprintf(text, COUNT_BYTES, "%lu", damage->count) + 1;
+
+	memcpy(text + length, damage->paths, damage->bytes);
+	if (damage->count == 0)
+		unlink(findings_path(SCRUB_DAMAGED, name));
+	return make_folders() &&
+	       (damage->count == 0 || store(SCRUB_DAMAGED, name, text, length + damage->bytes)) &&
+	       store(SCRUB_CHECKED, name, "", 0);
+}
+
+bool findings_request(const char *name, const char *request)
+{
+	return make_folders() && store(SCRUB_REQUESTS, name, request, strlen(request));
+}
