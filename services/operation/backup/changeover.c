@@ -16,6 +16,7 @@
 #include "services/operation/backup/suspend.h"
 #include "services/operation/backup/task.h"
 #include "services/sites/database/scratch.h"
+#include "services/storage/scrub/walk.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/served.h"
@@ -78,7 +79,12 @@ static int move_entry(void *owner, int fd, const char *name, int depth)
 	if (move->only ? strcmp(name, move->only) != 0 : served_is_kept(name))
 		return 0;
 	move->any = true;
-	return renameat(fd, name, move->to, name);
+	if (renameat(fd, name, move->to, name) == 0)
+		return 0;
+	if (errno != EIO || !walk_entry_is_damaged(fd, name))
+		return -1;
+	log_warnx("a damaged file cannot be kept, and is removed");
+	return tree_remove(fd, name);
 }
 
 /* A directory that changes while it is read may hide entries, so it is read again. */

@@ -92,7 +92,7 @@ static int change_owner(void *owner, int fd, const char *name, int depth)
 	struct stat st;
 
 	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		return -1;
+		return errno == EIO ? 0 : -1; /* a damaged file is the reason for the restore */
 	uid_t uid = st.st_uid;
 	gid_t gid = st.st_gid;
 	if (user) {
@@ -105,9 +105,9 @@ static int change_owner(void *owner, int fd, const char *name, int depth)
 	    fchownat(fd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0)
 		return -1;
 	/* A site must not be able to prevent its restore by a deep tree. */
-	return S_ISDIR(st.st_mode) && depth + 1 < TREE_DEPTH_MAX
-		       ? tree_walk_below(fd, name, depth, owner, change_owner)
-		       : 0;
+	if (!S_ISDIR(st.st_mode) || depth + 1 >= TREE_DEPTH_MAX)
+		return 0;
+	return tree_walk_below(fd, name, depth, owner, change_owner) < 0 && errno != EIO ? -1 : 0;
 }
 
 void confine_park(int fd)

@@ -114,7 +114,8 @@ static bool save_files(const struct cluster *cluster, const struct restic *resti
 			continue;
 		}
 		if (survey.left_out)
-			log_warnx("%zu left out, to be removed or named in `backup-exclude`: %s",
+			log_warnx("%zu left out, to be replaced, removed or named in "
+				  "`backup-exclude`: %s",
 				  survey.left_out, survey.note);
 		return !survey.left_out;
 	}

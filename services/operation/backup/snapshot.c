@@ -138,6 +138,32 @@ struct snapshot *snapshot_choose(const struct snapshots *list, time_t as_of, boo
 	return found;
 }
 
+static bool leaves_out(const struct snapshot *snapshot, const char *path)
+{
+	char *whole = task_text(DATA "/%s/%s", snapshot->site, path);
+
+	for (char *end = whole + strlen(whole); end > whole; end = strrchr(whole, '/')) {
+		*end = '\0';
+		if (exclude_matches(snapshot->excluded, whole))
+			return true;
+	}
+	return false;
+}
+
+/* The backups since a file was damaged do not have it. */
+static const struct snapshot *choose_for(const struct snapshots *list,
+					 const struct request *request)
+{
+	const struct snapshot *latest = snapshot_choose(list, request->as_of, request->purged),
+			      *found = latest;
+
+	while (found && *request->path && leaves_out(found, request->path))
+		found = snapshot_choose(
+			&(struct snapshots){.all = list->all, .count = (size_t)(found - list->all)},
+			request->as_of, request->purged);
+	return found ? found : latest;
+}
+
 struct snapshot snapshot_find(const struct cluster *cluster, const struct request *request)
 {
 	const char *site = request->source;
@@ -148,7 +174,7 @@ struct snapshot snapshot_find(const struct cluster *cluster, const struct reques
 	if (*site)
 		task_claim(site);
 	const struct snapshots list = snapshot_list(cluster, site);
-	const struct snapshot *found = snapshot_choose(&list, request->as_of, request->purged);
+	const struct snapshot *found = choose_for(&list, request);
 	if (list.purged && !request->purged) {
 		log_info("an earlier site %s was purged; --purged selects its backups", site);
 		if (found && !is_rebuilt && found->files <= found->database &&
@@ -161,7 +187,8 @@ struct snapshot snapshot_find(const struct cluster *cluster, const struct reques
 		fatalx("found no such backup of %s; `supervisor backup list %s` shows them",
 		       *site ? site : "the cluster", site);
 	for (const struct snapshot *later = list.all + list.count - 1; later > found; later--)
-		if (later->time <= request->as_of && later->purged == found->purged) {
+		if (later->time <= request->as_of && later->purged == found->purged &&
+		    later->incomplete) {
 			log_warnx("a later backup is incomplete; --as-of=%s takes it anyway",
 				  moment_text(later->time, time));
 			break;

@@ -11,11 +11,13 @@
 
 #include "services/operation/backup/exclude.h"
 #include "services/operation/backup/task.h"
+#include "services/storage/scrub/extents.h"
 #include "src/worker/text.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
-#define DIRECTORIES_MAX 4000000 /* 32 MB, of which only the used part takes memory */
+#define DIRECTORIES_MAX 4000000	    /* 32 MB, of which only the used part takes memory */
+#define TREE_BYTES	(512 << 10) /* a smaller file has all its extents in its inode */
 
 /* The directory that is being read. */
 struct level {
@@ -107,6 +109,15 @@ static bool is_crowded(const struct level *level, int fd, const char *name)
 	return crowded;
 }
 
+/* A damaged file has a name that can be looked up. Otherwise its directory is damaged. */
+static int leave_out_unreadable(struct survey *s, int fd, const char *name)
+{
+	if (errno != EIO)
+		return unless_gone();
+	const int entry = openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	return entry < 0 ? -1 : tree_close(entry, leave_out(s, "damaged"));
+}
+
 static int look_before(void *owner, int fd, const struct dirent *entry, int depth)
 {
 	const struct level *level = owner;
@@ -118,7 +129,10 @@ static int look_before(void *owner, int fd, const struct dirent *entry, int dept
 	if (is_too_long(s, depth))
 		return leave_out(s, "path too long");
 	if (fstatat(fd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		return unless_gone();
+		return leave_out_unreadable(s, fd, entry->d_name);
+	if (S_ISREG(st.st_mode) && st.st_size > TREE_BYTES &&
+	    extents_check(fd, entry->d_name, &st) == EXTENTS_DAMAGED)
+		return leave_out(s, "damaged");
 	if (S_ISREG(st.st_mode) && st.st_size - st.st_blocks * DEV_BSIZE > (off_t)s->holes_max)
 		return leave_out(s, "sparse file");
 	if (!S_ISDIR(st.st_mode))
@@ -128,8 +142,15 @@ static int look_before(void *owner, int fd, const struct dirent *entry, int dept
 		return leave_out(s, "too many entries for backup-memory");
 	if (s->directories == DIRECTORIES_MAX)
 		fatalx("found more than %d directories: use `backup-exclude`", DIRECTORIES_MAX);
+	const size_t directories = s->directories;
 	s->directory[s->directories++] = hash_of(s->path, st.st_ino);
-	return walk(fd, entry->d_name, depth + 1, &below, look_before);
+	if (walk(fd, entry->d_name, depth + 1, &below, look_before) == 0)
+		return 0;
+	if (errno != EIO)
+		return -1;
+	s->directories = directories;
+	s->path[below.length - 1] = '\0';
+	return leave_out(s, "damaged");
 }
 
 void survey_begin(struct survey *s)
