@@ -7,27 +7,13 @@ import os
 import signal
 import sys
 
-import all_nodes
-import clusters
-import connect
-import create
-import dashboard
-import defaults
-import members
-import one_node
-import rescue
-import restart
-import revive
-import routing
-import site_import
-import status
-import support
-import top
-import upgrade
-import vm_move
-from clusters import ClientError, UsageError
-from command import Command, parse
-from transport import Transport, printable
+from commands import all_nodes, dashboard, one_node, status, support, top
+from connection import clusters, routing
+from connection.clusters import ClientError, UsageError
+from connection.command import Command, parse
+from connection.transport import Transport, printable
+from importer import site_import
+from installation import connect, create, defaults, members, rescue, restart, revive, upgrade, vm_move
 
 ON_ALL_NODES = ("why", "version", "fence")  # without --node and without arguments
 

@@ -100,7 +100,7 @@ put 644 "$WORK/bash" usr/share/bash-completion/completions/supervisor
 put 644 "$WORK/zsh" usr/share/zsh/vendor-completions/_supervisor
 put 644 "$WORK/fish" usr/share/fish/vendor_completions.d/supervisor.fish
 [ "$ARCHITECTURE" != amd64 ] || put_tools
-install -D -m 644 -t "$ROOT/usr/lib/supervisor/client" "$TOP"/client/*.py
+(cd "$TOP" && find client -name '*.py' -exec install -D -m 644 {} "$ROOT/usr/lib/supervisor/{}" \;)
 chmod 755 "$ROOT/usr/lib/supervisor/client/main.py"
 put_documents
 put_control

@@ -53,6 +53,17 @@ def includes_go_down():
     yield from (f"src/main.c: includes {name}" for name in includes("src/main.c") if name.parent not in order)
 
 
+def client_imports_go_down():
+    order = re.findall(r"(?m)^\| `client/(\w+)/` \|", read("src/README.md"))
+    for path in sources("client/*/*.py"):
+        if path.parent.name not in order:
+            yield f"{path}: its package is not in the table in src/README.md"
+            continue
+        later = order[order.index(path.parent.name) + 1:]
+        yield from (f"{path}: imports {name}, which is a later package"
+                    for name in re.findall(r"(?m)^\s*(?:from|import) (\w+)", read(path)) if name in later)
+
+
 def groups():
     """Lowest first, with their features, as services/README.md lists them."""
     parts = re.findall(r"(?ms)^## (\w+)\n(.*?)(?=^## |\Z)", read("services/README.md"))
@@ -155,7 +166,8 @@ def verbs_are_in_manual(build):
 def main():
     build = pathlib.Path(sys.argv[1])
     findings = [*keys_are_in_manual(build, sys.argv[2:] == ["--write"]), *variables_are_in_manual(), *verbs_are_in_manual(build),
-                *includes_go_down(), *groups_include_one_way(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build)]
+                *includes_go_down(), *groups_include_one_way(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build),
+                *client_imports_go_down()]
     for finding in findings:
         print(finding)
     return bool(findings)

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "client"))
-from default_settings import OF_CLUSTER, OF_SITES  # type: ignore[import]  # noqa: E402
+from installation.default_settings import OF_CLUSTER, OF_SITES  # type: ignore[import]  # noqa: E402
 
 NETWORK = "10.78.0"  # inside the tunnel
 FAILBACK = "20s"  # at least three leases

@@ -10,7 +10,7 @@
 
 #include "src/syntax/lines.h"
 
-#define MARK   "\n\n#: " /* client/one_node.py writes it too */
+#define MARK   "\n\n#: " /* client/commands/one_node.py writes it too */
 #define FOLDER "sites/"
 
 bool site_file_is(const char *name)

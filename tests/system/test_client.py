@@ -180,7 +180,7 @@ def test_an_installer_that_refuses_the_key_is_not_waited_for(cluster, tmp_path):
     """The client tried for 15 minutes, and then blamed a firewall. To ssh, a node is the same as an installer."""
     shutil.copy(cluster.folder("stranger") / "ssh_config", tmp_path)
     shutil.copy(cluster.host_keys, tmp_path / "installing_hosts")
-    script = ("import install, machine, pathlib\n"
+    script = ("import pathlib\nfrom installation import install, machine\n"
               f"one = machine.Machine('data1', 'data', 'x', '{cluster.network.address(0)}', stock=False)\n"
               f"install.Installation('testing', pathlib.Path('{tmp_path}'), [one], {{}}, None).write_disks([], [])")
     said = subprocess.run(["nsenter", f"--net=/run/netns/{cluster.network.hub}", sys.executable, "-Bc", script], cwd=pathlib.Path(TOP, "client"),

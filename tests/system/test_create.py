@@ -24,15 +24,13 @@ OWN = blocks("advanced/own-hosts.md", "Create the cluster")[1] + KEY
 
 @pytest.fixture
 def client(monkeypatch, tmp_path):
-    """The demo has modules of the same names."""
-    names = [path.stem for path in (TOP / "client").glob("*.py")]
+    """The modules of all its packages, freshly imported."""
+    names = {path.stem: f"{path.parent.name}.{path.stem}" for path in (TOP / "client").glob("*/[a-z]*.py")}
     monkeypatch.syspath_prepend(TOP / "client")
     monkeypatch.setenv("SUPERVISOR", str(BINARY))
     monkeypatch.chdir(tmp_path)
     with unittest.mock.patch.dict(sys.modules):
-        for name in names:
-            sys.modules.pop(name, None)
-        yield types.SimpleNamespace(**{name: importlib.import_module(name) for name in names})
+        yield types.SimpleNamespace(**{name: importlib.import_module(module) for name, module in names.items()})
 
 
 def planned(client, text):

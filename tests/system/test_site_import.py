@@ -141,7 +141,7 @@ def test_hostile_archives_are_refused_and_stop_no_other(h):
 
 def test_a_dump_that_never_ends_is_given_up_and_can_be_purged(h):
     """It held up all later archives."""
-    client = f"PYTHONPATH={TOP}/client SUPERVISOR={BINARY} python3 -Bc 'import import_move, main; import_move.LOAD_S = 5; exit(main.main())'"
+    client = f"PYTHONPATH={TOP}/client SUPERVISOR={BINARY} python3 -Bc 'import importer.move, main; importer.move.LOAD_S = 5; exit(main.main())'"
     before, archive = h.state(), h.pack(account("slow", {"mysql/slow_db.sql": DUMP % "DO SLEEP(99999);"}))
     [report] = json.loads(h.type(f"{client} -H hosting site import {archive} workers=2 quota= --yes --json", code=1))
     assert report["state"] == "unfinished" and "no response" in report["error"] and h.get("slow.example")[0] == 403

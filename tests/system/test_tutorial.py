@@ -22,7 +22,7 @@ import application  # noqa: E402
 PAGE = os.path.join(TOP, "docs/start/wordpress.md")
 SITE = "blog.example"
 WEB_NODE = "203.0.113.31"
-NEW_SITE = re.search(r'"new-site": "(.*?)"', pathlib.Path(TOP, "client/default_settings.py").read_text())[1]
+NEW_SITE = re.search(r'"new-site": "(.*?)"', pathlib.Path(TOP, "client/installation/default_settings.py").read_text())[1]
 
 
 class Installed(ProcessCluster):

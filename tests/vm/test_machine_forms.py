@@ -16,7 +16,8 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes netwo
 PREPARE = """
 import dataclasses, json, sys
 sys.path.insert(0, "package/usr/lib/supervisor/client")
-import clusters, images, install, machines_file, stock, waiting
+from connection import clusters
+from installation import images, install, machines_file, stock, waiting
 machine = machines_file.rented_machine("php1", "php", sys.argv[1])
 steps = install.Installation("hosting", clusters.home() / "hosting", [machine], images.load("images", {"php", "web"}), None)
 """

@@ -1,6 +1,7 @@
 /*
  * A held node boots with only its network and the operator's access. It casts no vote and holds no
- * lease, so it may get any cluster file (client/hold.py). These return false after a message.
+ * lease, so it may get any cluster file (client/installation/hold.py). These return false after a
+ * message.
  */
 #ifndef SUPERVISOR_SERVICES_MACHINE_HOLD_H
 #define SUPERVISOR_SERVICES_MACHINE_HOLD_H

@@ -1,6 +1,6 @@
 /*
- * The steps by which client/install.py makes a new node a member. Each can be repeated. A member
- * refuses all of them. False after a message.
+ * The steps by which client/installation/install.py makes a new node a member. Each can be
+ * repeated. A member refuses all of them. False after a message.
  */
 #ifndef SUPERVISOR_SERVICES_MACHINE_JOIN_H
 #define SUPERVISOR_SERVICES_MACHINE_JOIN_H

@@ -1,5 +1,6 @@
 /*
- * For client/rescue.py, as root on another Linux system that sees a node's system disk.
+ * For client/installation/rescue.py, as root on another Linux system that sees a node's system
+ * disk.
  *
  *   supervisor worker rescue read         prints the node's name, host key and cluster file as JSON
  *   supervisor worker rescue write FILE   replaces that cluster file

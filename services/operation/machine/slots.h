@@ -30,8 +30,8 @@ bool slot_clear(int disk, char slot);
 bool slot_write(int disk, char slot, int input, const char *checksum);
 /* `trial`, unless it is 0, boots once, and has so many seconds to become permanent. */
 bool slot_choose(int disk, char permanent, char trial, unsigned seconds);
-/* What client/upgrade.py keeps here for `--back`; "": nothing. Writing it cancels a trial that has
- * not booted yet. */
+/* What client/installation/upgrade.py keeps here for `--back`; "": nothing. Writing it cancels a
+ * trial that has not booted yet. */
 void slot_read_note(int disk, char note[SLOT_NOTE_BYTES]);
 bool slot_write_note(int disk, const char *note);
 

@@ -1,5 +1,6 @@
 /*
- * For client/stock.py, as root on another Linux system. Neither step writes to a disk.
+ * For client/installation/stock.py, as root on another Linux system. Neither step writes to a
+ * disk.
  *
  *   supervisor worker take-over load COMMAND-LINE   loads vmlinuz, initrd and seed.conf of the
  *                                                   working directory; prints the new host key

@@ -1,0 +1,156 @@
+"""supervisor -H CLUSTER site import SOURCE… (docs/sites/migrate.md). It plans all sources, and then moves one after the other."""
+
+import contextlib
+import dataclasses
+import json
+import os
+import re
+from collections.abc import Iterator
+
+import importer.cpanel
+import importer.files
+import importer.move
+import importer.report
+import importer.section
+import importer.ssh
+import importer.tar
+from connection import clusters
+from connection.clusters import ClientError, UsageError
+from connection.command import Command
+from connection.dialog import confirm, say
+from connection.transport import Transport, printable
+from importer.account import Account
+from importer.move import Job, Progress, Source
+from importer.report import Report
+from importer.section import Keys
+
+UNKNOWN_DISK_BYTES = 1 << 40
+
+
+class Planner:
+    """Knows the cluster as it will be after the accounts that were planned so far."""
+
+    def __init__(self, transport: Transport, command: Command, given: Keys) -> None:
+        self.transport, self.command, self.given = transport, command, given
+        self.site = "".join(given.pop("site", [])[-1:]).lower()
+        self.summary = clusters.summarize(importer.move.run(transport, "config").stdout, "cluster.conf")
+        listed = json.loads(importer.move.run(transport, "site", "list", "--json").stdout)
+        if "removed" not in listed:
+            raise ClientError("the nodes have an older release: run `cluster upgrade` first")
+        self.removed, self.disk_bytes = listed["removed"], listed["disk_bytes"] or UNKNOWN_DISK_BYTES
+        self.room = (listed["free_bytes"] if listed["disk_bytes"] else UNKNOWN_DISK_BYTES) - min(self.disk_bytes // 10, 10 << 30)
+        self.planned: set[str] = set()
+        self.databases: set[str] | None = None
+
+    def open_source(self, word: str) -> Source:
+        if os.path.exists(word) or not importer.ssh.SOURCE.fullmatch(word):
+            return importer.cpanel.Archive(word)
+        databases = " ".join(self.given.get("databases", [])).replace(",", " ").split()
+        return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases)
+
+    def progress_of(self, source: Source, name: str) -> Progress:
+        """Of a site that exists. Only the operator can say that another source is of the same customer."""
+        progress = importer.move.read_progress(self.transport, name)
+        if not progress.was_open and not importer.section.is_closed(self.summary, name):
+            progress = Progress()  # somebody has opened it by hand, or has added another one
+        if progress.source != source.identity and not (self.command.has("--replace") and self.site == name):
+            raise ClientError(f"the site {name} exists, and was not imported from here; `site={name} --replace` overwrites it")
+        if progress.source != source.identity or source.is_live:
+            return Progress(source.identity, progress.keys, was_open=progress.was_open or not progress.source)
+        return progress
+
+    def check_databases(self, account: Account) -> None:
+        """The cluster file does not name those of removed sites."""
+        if not account.databases or self.given.get("database-names") == ["private"]:
+            return
+        if self.databases is None:
+            self.databases = {row["name"].lower() for row in json.loads(importer.move.run(self.transport, "database", "--json").stdout)}
+        for name in (name for name in account.databases if name.lower() in self.databases):
+            raise ClientError(f"found the database {name}, which a removed site still has: see `site purge`")
+
+    def plan(self, word: str) -> Job:
+        source = self.open_source(word)
+        account = source.survey(self.disk_bytes)
+        if self.site not in ("", account.name) or account.name in self.planned:
+            raise ClientError(f"found the site {account.name}, expected {self.site or 'each site once'}")
+        if not account.files:
+            raise ClientError("found no files in the home")
+        exists = bool(present := importer.section.find_site(self.summary, account.name))
+        progress = self.progress_of(source, account.name) if exists else Progress(source.identity)
+        importer.section.check_names(self.summary, account, self.command.has("--force") or progress.done)
+        keys = importer.section.keys_of(account, self.given, self.summary, self.disk_bytes)
+        summary = importer.section.with_site(self.summary, account, keys)
+        site, needed = (present or summary["sites"][-1])["site"], 0 if exists else importer.files.needed_bytes(account)
+        if site in self.removed:
+            raise ClientError(f"a removed site {account.name} still has its data: see `site purge`")
+        if needed > max(self.room, 0):
+            raise ClientError(f"it needs {needed >> 20} MiB, and the cluster's disk has room for {max(self.room, 0) >> 20}")
+        if not exists:
+            self.check_databases(account)
+        self.summary, self.room = summary, self.room - needed
+        self.planned.add(account.name)
+        usual = [word.partition("=")[0] for word in summary["new_site"]]
+        return Job(source, account, keys, [key for key in usual if self.given.get(key) == [""]], site, exists, progress)
+
+
+def describe(job: Job) -> str:
+    account, progress = job.account, job.progress
+    if progress.done:
+        return f"{account.name}: imported already"
+    action = "OVERWRITE its tables and changed files" if progress.was_open else "continue" if job.exists else "add"
+    lines = re.sub(r"\*[0-9A-Fa-f]{40}|AAAA\S+", "…", importer.section.lines_of(job.keys)).splitlines()
+    lines += ["its tasks begin at once, so stop them on the old host; `cron=` leaves them out"] * bool(job.keys.get("cron"))
+    size = f"{account.files} files of {account.file_bytes / 2**20:.1f} MiB, and {sum(account.databases.values()) / 2**20:.1f} MiB in databases"
+    return "\n  ".join([f"{account.name}: {action}; {size}", *lines, *(f"not moved: {text}" for text in account.not_moved)])
+
+
+@contextlib.contextmanager
+def isolated(report: Report) -> Iterator[None]:
+    """One bad source stops no other."""
+    try:
+        yield
+    except ClientError as error:
+        report.error = str(error)
+    except importer.tar.DAMAGE as error:
+        report.error = f"it is damaged, or no tar archive: {error}"
+    except OSError as error:
+        report.error = f"{error.filename}: {error.strerror}" if error.filename else str(error)
+    if report.error:
+        say(f"{report.source}: {report.error}")
+
+
+def split_arguments(command: Command) -> tuple[list[str], Keys]:
+    sources = []
+    given: Keys = {}
+    for word in command.arguments[1:]:
+        if (found := re.fullmatch(r"([A-Za-z_-]+)=(.*)", word)) and not os.path.exists(word):
+            given.setdefault(found[1].lower().replace("_", "-"), []).append(found[2].strip())
+        else:
+            sources.append(word)
+    if not sources or len(sources) > 1 and given.keys() & {"site", "databases"}:
+        raise UsageError("expected `site import ARCHIVE…`, or one `USER@HOST:PATH` with site=NAME")
+    return sources, given
+
+
+def run(transport: Transport, command: Command) -> int:
+    command.allow("--replace", "--force", "--yes")
+    sources, given = split_arguments(command)
+    planner, reports, jobs = Planner(transport, command, given), [Report(source) for source in sources], []
+    for report in reports:
+        with isolated(report):
+            jobs.append((report, job := planner.plan(report.source)))
+            say(describe(job))
+    if count := sum(not job.progress.done for _, job in jobs):
+        confirm(command, f"Import {count} of {len(sources)}?")
+    for number, (report, job) in enumerate(jobs, 1):
+        say(f"{job.account.name}: {number} of {len(jobs)}")
+        report.site, report.not_moved = job.account.name, job.account.not_moved
+        with isolated(report):
+            if not job.progress.done:
+                importer.move.Move(transport, job).run()
+            importer.report.complete(report, transport, job, planner.summary)
+        kept = importer.move.read_progress(transport, job.account.name)
+        report.state = "imported" if job.progress.done else "unfinished" if kept.source else "refused"
+    print(json.dumps([dataclasses.asdict(report) for report in reports]) if command.has("--json")
+          else printable("\n\n".join(report.text() for report in reports)))
+    return 0 if all(report.is_fine for report in reports) else 1

@@ -1,0 +1,157 @@
+"""supervisor cluster upgrade
+
+A node that is not told `machine keep` returns to its old image, so this command can be interrupted at any step.
+"""
+
+import contextlib
+import hashlib
+import json
+import math
+from typing import Any
+
+from commands.status import table
+from connection import clusters
+from connection.clusters import ClientError, Node, UsageError
+from connection.command import Command
+from connection.dialog import confirm, say
+from connection.transport import Transport
+from installation import images, members, upgrade_lock, waiting
+
+TRIAL_S = 600
+RECORD = "upgrade.json"  # what the notes say, for nodes of 1.10.2, which keep none
+Facts = dict[str, Any]
+
+
+def permanent_image(facts: Facts) -> str:
+    return str(facts["slots"][facts["permanent"]])
+
+
+def spare_slot(facts: Facts) -> str:
+    return "b" if facts["permanent"] == "a" else "a"
+
+
+def keep_note(transport: Transport, node: Node, facts: Facts, upgrade: str) -> None:
+    """The note names an upgrade, and the slot that was permanent before it. `facts`: from before the node's image is changed."""
+    if "upgrade" in facts and not str(facts["upgrade"]).startswith(upgrade):
+        transport.call(node, ["machine", "note", f"{upgrade}-{facts['permanent']}"])
+
+
+def images_before(transport: Transport, facts: dict[Node, Facts]) -> dict[str, str]:
+    """A node without a note was not reached by the last upgrade."""
+    notes = {node.name: str(one["slots"].get(str(one["upgrade"])[-1], "")) for node, one in facts.items() if one.get("upgrade")}
+    path = transport.cluster.folder / RECORD
+    if not notes and not path.exists():
+        raise ClientError("found no upgrade to undo: name the old images with --images=DIR")
+    return notes or dict(json.loads(path.read_bytes())["before"])
+
+
+def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, trial_s: int) -> None:
+    """Returns when the node is well with that slot, in the view of another node."""
+    observer = next(other for other in transport.cluster.vms if other.role == "data" and other != node)
+    why = "It never responded with the new image; its console may say why"
+
+    def is_well() -> bool:
+        nonlocal why
+        facts = waiting.ask(transport, node, "machine")
+        if facts["boot_id"] == old_boot:
+            raise ClientError(f"{node.name} is still shutting down")
+        if facts["running"] != slot:
+            return False
+        why = f"With the new image, its last report was:\n{transport.capture(node, ['why']).stdout.strip()}"
+        waiting.require_ready(transport, observer, [node.name])
+        if failed := [row["name"] for row in waiting.ask(transport, node, "status")["services"] if row["state"] in ("failed", "backoff")]:
+            raise ClientError(f"{node.name}: {failed[0]} has failed")
+        return True
+
+    try:
+        if waiting.retry(transport, is_well, trial_s + waiting.BOOT_S):
+            return
+    except ClientError as error:
+        raise ClientError(f"{error}\n{node.name} has not come back. Reset its machine: it then boots the old image") from None
+    raise ClientError(f"{node.name} has fallen back to its old image, and the upgrade has stopped. {why}")
+
+
+def boot_trial(transport: Transport, node: Node, slot: str, trial_s: int, pause_s: int) -> None:
+    try:
+        members.drain(transport, node, pause_s)
+        transport.call(node, ["machine", "try", slot, str(trial_s)])
+    except BaseException:
+        with contextlib.suppress(ClientError):
+            transport.capture(node, ["undrain"])
+        raise
+    say(f"{node.name}: booting slot {slot}")
+    transport.shut_down(node, "reboot")
+
+
+def upgrade_node(transport: Transport, node: Node, target: str, image: images.Image | None, upgrade: str, trial_s: int, pause_s: int) -> None:
+    """`image` and `upgrade` are empty for --back."""
+    facts = waiting.ask(transport, node, "machine")
+    slot = spare_slot(facts)
+    on_trial = facts["running"] == slot and facts["slots"][slot] == target  # of an interrupted upgrade
+    if not on_trial:
+        if image:
+            say(f"{node.name}: writing slot {slot}")
+            transport.call(node, ["machine", "write", slot, image.blake2b["slot.tar"]], image.folder / "slot.tar")
+        waiting.retry(transport, lambda: waiting.require_redundancy(transport))
+        boot_trial(transport, node, slot, trial_s, pause_s)
+    await_trial(transport, node, slot, "" if on_trial else facts["boot_id"], trial_s)
+    if not on_trial:
+        upgrade_lock.take(transport, node)
+    facts = waiting.ask(transport, node, "machine")
+    if facts["slots"][slot] != target:
+        raise ClientError(f"{node.name}: found {facts['slots'][slot]} in slot {slot}, expected {target}: another upgrade is running")
+    if upgrade:
+        keep_note(transport, node, facts, upgrade)
+    transport.call(node, ["machine", "keep", slot])
+    say(f"{node.name}: runs {target}")
+    waiting.retry(transport, lambda: waiting.require_redundancy(transport), math.inf if node.role == "data" else waiting.BOOT_S)
+
+
+def examine(transport: Transport) -> dict[Node, Facts]:
+    """In the order of the upgrade: the data nodes come last."""
+    nodes = sorted(transport.cluster.vms, key=lambda node: (node.role == "data", node.role == "php"))
+    for node in nodes:
+        if node.role != "witness" and sum(other.role == node.role for other in nodes) < 2:
+            raise ClientError(f"the cluster cannot spare a node now: {node.name} is the only {node.role} node")
+    waiting.require_spare(transport)
+    facts = {}
+    for node in nodes:
+        if waiting.ask(transport, node, "machine")["running"] not in ("a", "b"):
+            raise ClientError(f"{node.name} was not booted from a disk image: give it one (docs/advanced/by-hand.md#upgrades-by-one-command)")
+        upgrade_lock.take(transport, node)
+        facts[node] = waiting.ask(transport, node, "machine")
+        if facts[node]["permanent"] not in ("a", "b"):
+            raise ClientError(f"{node.name}: cannot read its system disk")
+    return facts
+
+
+def run(transport: Transport, command: Command) -> str:
+    command.allow("--images", "--back", "--timeout", "--pause", "--yes")
+    back, trial_s, path = command.has("--back"), command.seconds("--timeout", TRIAL_S, least=10), transport.cluster.folder / RECORD
+    if back and command.value("--images"):
+        raise UsageError("expected either --images=DIR or --back")
+    loaded = {} if back else members.images_for(transport, command, {node.role for node in transport.cluster.vms})
+    facts = examine(transport)
+    _, summary = members.current(transport)
+    members.require_known(transport, summary)
+    members.require_database(summary, loaded)
+    pause_s = members.balancer_seconds(command, summary)
+    record = json.loads(path.read_bytes()) if path.exists() else {}
+    now = {node.name: permanent_image(facts[node]) for node in facts}
+    target = now | images_before(transport, facts) if back else {node.name: loaded[node.role].id for node in facts}
+    due = [node for node in facts if now[node.name] != target[node.name]]
+    if not due:
+        return "all nodes have these images already"
+    if lacking := [node.name for node in due if back and (target[node.name] or None) not in facts[node]["slots"].values()]:
+        raise ClientError(f"{lacking[0]} no longer has its old image: name the old images with --images=DIR")
+    say("\n".join(table([{"name": node.name, "old": now[node.name], "new": target[node.name]} for node in due], name="NODE", old="FROM", new="TO")))
+    confirm(command, "These nodes will reboot, one at a time.")
+
+    if not back and record.get("after") != target:
+        clusters.replace(path, json.dumps({"before": now, "after": target}, indent=1))
+    upgrade = "" if back else hashlib.sha256(" ".join(sorted(set(target.values()))).encode()).hexdigest()[:16]
+    for node in facts if upgrade else ():
+        keep_note(transport, node, facts[node], upgrade)
+    for node in due:
+        upgrade_node(transport, node, target[node.name], loaded.get(node.role), upgrade, trial_s, pause_s)
+    return f"{len(due)} nodes have changed their image"
