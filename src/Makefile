@@ -177,9 +177,9 @@ $(BUILD)/embedded.c: FORCE
 	$(call replace,$@)
 
 # The release's number stands in the file VERSION; behind it, the last commit that changed the product.
-# A commit to the manual or the tests leaves the program as it is, and so all images.
+# A commit to what no node runs leaves the program as it is, and so all images.
 GIT := git -c safe.directory='$(CURDIR)' --no-optional-locks
-PRODUCT := -- . ':!docs' ':!*.md' ':!tests' ':!bench'
+PRODUCT := -- VERSION supervisor.c src services profiles image ':!image/demo' ':!*.md'
 DIRTY = $(if $(shell $(GIT) status --porcelain --untracked-files=no $(PRODUCT) 2>/dev/null),-dirty)
 COMMIT = $(shell $(GIT) log -1 --format=%h$(DIRTY) $(PRODUCT) 2>/dev/null)
 
