@@ -27,8 +27,9 @@ usage: ./build.sh [VERB [ARGUMENT...]]
   test              run the tests that do not depend on the host's speed: the stages
                     check, unit, replay, sim, model, processes, story
   test all          also run timed, asan, fuzz, machines, cluster, scenarios
-                    It skips what is green on this tree; --minutes M is a time budget
-  test status       print what is green, red and stale on this tree
+                    It skips what is green, and VM tests whose own folders are unchanged;
+                    --everything runs these too; --minutes M is a time budget
+  test status       print the state and the seconds of each test file
   test STAGE...     run these stages (tests/run.sh describes them); also system, vm,
                     analyze, chaos, full, soak; arguments after -- go to pytest
   demo [VERB...]    six virtual machines serving PHP on http://127.0.0.1:8080/
@@ -51,7 +52,7 @@ sudo, only when one is missing. Environment:
   CACHE=DIR         where libraries and packages are kept between builds (.cache)
   JOBS=N            how many compilers at once (one for each processor)
   TARGET=aarch64    build build/aarch64/supervisor, for that machine
-  FUZZ_SECONDS=N    how long each fuzz target runs in a test (3)
+  FUZZ_SECONDS=N    how long each fuzz target runs in a test (2)
 EOF
 }
 

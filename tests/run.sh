@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh [STAGE…] [--resume] [--minutes M] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
+# run.sh [STAGE…] [--resume] [--everything] [--minutes M] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
 #
 # Without a stage it runs these. Their outcome does not depend on the host's speed.
 #
@@ -21,10 +21,11 @@
 #   cluster    tests/vm: the tests that share six VMs; a failure gives the next test a new cluster
 #   scenarios  tests/vm: tests with six VMs of their own, most with the shipped timers
 #
-# The result of each test file is kept (tests/results.py). With `all` or --resume, what is green on this
-# tree does not run again. After --minutes M no further file starts, and of those that run side by side
-# one is finished; the exit code is then 3. `status` runs nothing, and prints what is green, red and
-# stale, and the files whose tests were all skipped. These fail no run, and are tried again.
+# The result of each test file is kept (tests/README.md). With `all` or --resume, what is green or older
+# does not run again. --everything counts an older result as stale; without a stage it means `all`. After
+# --minutes M no further file starts, and of those that run side by side one is finished; the exit code
+# is then 3. `status` runs nothing, and prints each file's state and seconds. A file whose tests were all
+# skipped fails no run, and is tried again.
 #
 # `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
 # These run only when they are named:
@@ -59,7 +60,7 @@ declare -A wanted=()
 pytest_arguments=()
 chaos_arguments=()
 background_pid=''
-resume='' only_status=''
+resume='' only_status='' everything=''
 deadline=0
 LOG=$BUILD/test-log
 
@@ -301,8 +302,8 @@ half() { # STAGE
 	[ "$1" != asan ] || [ -n "${SOAK-}" ] || echo yes
 }
 
-results() { # todo|status STAGE
-	files_of "$2" | xargs tests/results.py "$@"
+results() { # todo|status|list STAGE
+	files_of "$2" | xargs tests/results.py ${everything:+--everything} "$@"
 }
 
 run_pytest() { # STAGE
@@ -493,6 +494,7 @@ parse_arguments() {
 		system | vm) want ${GROUP[$1]} ;;
 		status) only_status=yes ;;
 		--resume) resume=yes ;;
+		--everything) resume=yes everything=yes ;;
 		--minutes)
 			[[ ${2-} =~ ^[1-9][0-9]*$ ]] || die "--minutes: found '${2-}', expected a number above 0"
 			resume=yes deadline=$((EPOCHSECONDS + 60 * $2))
@@ -519,7 +521,7 @@ parse_arguments() {
 	done
 	pytest_arguments=("$@")
 	[ $# -eq 0 ] || resume=''
-	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT ${only_status:+$REST}
+	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT ${only_status:+$REST} ${everything:+$REST}
 }
 
 has_failed() { # STAGE-PATTERN
@@ -579,11 +581,11 @@ print_skips() {
 		sort -k 2,2 -k 1,1nr
 }
 
-print_status() { # STAGE…
+print_status() { # status|list STAGE…
 	local stage code=0
 	say "results on this tree"
 	for stage in $ORDER; do
-		[[ " $* " != *" $stage "* ]] || results status "$stage" || code=3
+		[[ " ${*:2} " != *" $stage "* ]] || results "$1" "$stage" || code=3
 	done
 	return "$code"
 }
@@ -594,7 +596,7 @@ main() {
 	rm -rf "$BUILD/test-files"
 	mkdir -p "$BUILD/test-files"
 	if [ -n "$only_status" ]; then
-		print_status "${stages[@]}"
+		print_status list "${stages[@]}"
 		return
 	fi
 	rm -rf "$LOG"
@@ -610,7 +612,7 @@ main() {
 	say "summary ($SECONDS s: $(paste -sd , "$LOG/times" | sed 's/,/, /g'))"
 	cat "$LOG/summary"
 	print_skips
-	[ -z "$resume" ] || print_status "${stages[@]}" || code=$?
+	[ -z "$resume" ] || print_status status "${stages[@]}" || code=$?
 	if has_failed '[^ ]+'; then
 		[ ! -e "$LOG/failures" ] || cat "$LOG/failures"
 		printf '%s\n' "${c_red}some tests failed${c_off}"

@@ -11,6 +11,8 @@ import re
 import subprocess
 import sys
 
+import subjects
+
 TOP = pathlib.Path(__file__).resolve().parents[1]
 TABLE = re.compile(r"(?<=\| key \| default \| meaning \|\n\|---\|---\|---\|\n)(?:\|.*\n)+")
 # Where a file's keys are in the manual: a page, and a section of it. None: all other sections.
@@ -163,11 +165,16 @@ def verbs_are_in_manual(build):
             yield f"docs/supervisor.8: lacks the verb {verb}"
 
 
+def tests_have_subjects():
+    listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=TOP, text=True).split("\0")
+    return subjects.faults(read(subjects.PAGE), [name for name in listed if (TOP / name).is_file()])
+
+
 def main():
     build = pathlib.Path(sys.argv[1])
     findings = [*keys_are_in_manual(build, sys.argv[2:] == ["--write"]), *variables_are_in_manual(), *verbs_are_in_manual(build),
                 *includes_go_down(), *groups_include_one_way(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build),
-                *client_imports_go_down()]
+                *client_imports_go_down(), *tests_have_subjects()]
     for finding in findings:
         print(finding)
     return bool(findings)
