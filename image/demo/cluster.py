@@ -20,7 +20,7 @@ from access import Access
 from application import Share
 from baking import php
 from machine import Machine
-from state import DemoError
+from state import DemoError, TooSmall
 
 PHP_NODES = int(os.environ.get("DEMO_PHP_NODES", "2"))
 NODES = {  # name: (role, last byte of the address)
@@ -194,6 +194,8 @@ class Cluster:
             raise DemoError("this demo has the tunnel, which does not go with --plain or images without a disk: "
                             "`demo reset` removes it, another --state DIR has its own")
         self.shares = shares(self.site) if self.site else []
+        if self.site == SITE and not self.plain:  # the sample page reads .served-by, which a site that can rest lacks
+            self.shares[0] = dataclasses.replace(self.shares[0], lines=(*self.shares[0].lines, "idle-stop = never"))
         if self.app:
             self.app_share = application.share_of(self.app, self.build, say)
             if self.count:
@@ -207,8 +209,10 @@ class Cluster:
                            for share in self.shares]
         if self.database:
             self.shares = [dataclasses.replace(share, lines=tuple(dict.fromkeys((*share.lines, DATABASE)))) for share in self.shares]
+        app_mib = application.size_mib(self.app_share.folder) if self.app else 0
+        self._check_disks(app_mib)
         self._write_config()
-        self._make_disks(application.size_mib(self.app_share.folder) if self.app else 0)
+        self._make_disks(app_mib)
         for role in ROLES:
             if not self.given_images:
                 self._bake(role, say)
@@ -238,9 +242,11 @@ class Cluster:
                 if path and not os.path.exists(path):
                     with open(path, "wb") as file:
                         file.truncate(size << 20)
-                elif path and serial == "data" and os.path.getsize(path) >> 20 < 2 * app_mib:
-                    raise DemoError(f"{path} is too small for {self.app}: `demo reset` removes this demo's disks, "
-                                    "another --state DIR has its own")
+
+    def _check_disks(self, app_mib):
+        for path in (self._disk(machine.name, "data") for machine in self.of_role("data")):
+            if os.path.exists(path) and os.path.getsize(path) >> 20 < 2 * app_mib:
+                raise TooSmall(f"{path} is too small for {self.app}")
 
     def set_up(self, port, say):
         """Has a new application make itself its first user, by its own installer."""

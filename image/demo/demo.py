@@ -4,6 +4,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import copy
+import functools
 import http.client
 import io
 import json
@@ -25,7 +26,7 @@ import console
 import host as hosts
 import machine as machines
 from progress import Progress
-from state import Busy, DemoError, Interrupted, State, boot_id, interrupts
+from state import Busy, DemoError, Interrupted, State, TooSmall, boot_id, interrupts
 
 USAGE = f"""\
 usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [--app APP] [--site DIR] [--images DIR]
@@ -110,9 +111,10 @@ class Demo:
         self.network = self.kept.get("network")  # the host's view of the machines'; None: no cold spare
         self.wish = options.cold_spare  # None: as before
         cold = self.network is not None if self.wish is None else self.wish
-        self.cluster = recipe.Cluster(self.state, self.build, chosen.get("site"), options.images or self.kept.get("images"), cold,
-                                      chosen.get("app"), self.kept.get("database") if options.database is None else options.database,
-                                      options.sites or self.kept.get("sites", 0), options.plain)
+        self.read_cluster = functools.partial(
+            recipe.Cluster, self.state, self.build, chosen.get("site"), options.images or self.kept.get("images"), cold, chosen.get("app"),
+            self.kept.get("database") if options.database is None else options.database, options.sites or self.kept.get("sites", 0), options.plain)
+        self.cluster = self.read_cluster()
         self.spare = self.cluster.spare()
         self.switch = self.state.process("switch")
         self.switch_child = None
@@ -253,9 +255,23 @@ class Demo:
 
     # --- up
 
+    def prepare(self, progress):
+        """Another application may need larger disks, and gets a new demo. One that has outgrown its own disks does not lose its data so."""
+        try:
+            self.cluster.prepare(progress.say)
+        except TooSmall as error:
+            if self.cluster.app == self.kept.get("app"):
+                raise DemoError(f"{error}: `demo reset` removes this demo's disks, another --state DIR has its own") from None
+            if self.running() or self.switch.pid():
+                raise DemoError(f"{error}: demo down, then this command again") from None
+            progress.say(f"{error}, so this is a new demo. The earlier one is kept: demo --state {self.state.set_aside()}")
+            self.cluster = self.read_cluster()
+            self.spare = self.cluster.spare()
+            self.cluster.prepare(progress.say)
+
     def start_all(self, progress):
         self.choose_network()
-        self.cluster.prepare(progress.say)
+        self.prepare(progress)
         self.start_switch()
         self.keep()
         accel = machines.accelerator(self.state, boot_id())

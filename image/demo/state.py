@@ -8,8 +8,10 @@ import contextlib
 import fcntl
 import json
 import os
+import shutil
 import signal
 import socket
+import tempfile
 import threading
 from collections.abc import Iterator
 from typing import TextIO
@@ -21,6 +23,10 @@ class DemoError(Exception):
 
 class Busy(DemoError):
     """Another command holds the lock."""
+
+
+class TooSmall(DemoError):
+    """The disks were made for less than this application."""
 
 
 class Interrupted(Exception):
@@ -194,6 +200,17 @@ class State:
                 os.makedirs(path, mode=0o700, exist_ok=True)
         except OSError as error:
             raise DemoError(f"cannot make {error.filename}: {error.strerror}") from error
+
+    def set_aside(self):
+        """Moves the demo, which must be off, to a state directory of its own, and returns that. This one is then as after a reset."""
+        aside = tempfile.mkdtemp(prefix="earlier-", dir=self.path)
+        with interrupts.shield():
+            for name in {"disks", "cluster", "host"} & set(os.listdir(self.path)):
+                os.rename(os.path.join(self.path, name), os.path.join(aside, name))
+            with contextlib.suppress(FileNotFoundError):
+                shutil.copy(os.path.join(self.path, "options"), aside)
+        self.make()
+        return aside
 
     def in_run(self, name):
         return os.path.join(self.run, name)

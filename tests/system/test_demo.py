@@ -472,9 +472,40 @@ def test_a_folder_with_an_application_is_the_only_site(demo, tmp_path):
     demo.run("down")
     demo.run(f"--site={TOP}/image/demo/site", "up")
     assert "[share a.example]" in (demo.state / "cluster/cluster.conf").read_text()
-    os.truncate(demo.state / "disks/data1-data.raw", 30 << 20)
+
+
+def test_an_application_gets_a_new_demo_if_the_disks_are_too_small_and_the_earlier_one_is_kept(demo, tmp_path):
+    """The README's second command failed after its first."""
+    (tmp_path / "shop").mkdir()
+    with open(tmp_path / "shop/index.php", "wb") as file:
+        file.write(bytes(70 << 20))
+    app, disk, settings = f"--app={tmp_path}/shop", "disks/data1-data.raw", "cluster/cluster.conf"
+    demo.run("up")
+    before = (demo.state / disk).stat().st_ino, (demo.state / settings).read_text()
+    assert "demo down, then" in demo.run(app, "up", code=1)[1]
     demo.run("down")
-    assert "is too small for" in demo.run(f"--app={tmp_path}/My Shop", "up", code=1)[1]
+    earlier = pathlib.Path(demo.run(app, "up")[1].partition("demo --state ")[2].split()[0])
+    assert "[share shop.example]" in (demo.state / settings).read_text() and (demo.state / disk).stat().st_size >= 280 << 20
+    demo.run("down")
+    demo.run(f"--state={earlier}", "up")
+    demo.run(f"--state={earlier}", "down")
+    assert ((earlier / disk).stat().st_ino, (earlier / settings).read_text()) == before
+    os.truncate(demo.state / disk, 100 << 20)
+    assert "`demo reset`" in demo.run("up", code=1)[1], "an application that has grown keeps its demo"
+
+
+def test_the_sample_site_of_a_new_demo_never_rests(tmp_path, monkeypatch):
+    """Its page said `unknown` in place of its data node."""
+    state = State(tmp_path)
+    state.make()
+    cluster = command.recipe.Cluster(state, str(BUILD), None, None)
+    monkeypatch.setattr(cluster, "_bake", lambda role, say: None)
+    monkeypatch.setattr(cluster, "image", lambda role: str(tmp_path))
+    for name in ("vmlinuz", "initrd", "cmdline"):
+        (tmp_path / name).touch()
+    cluster.prepare(print)
+    top, first, second = (tmp_path / "cluster/cluster.conf").read_text().split("\n[share ")
+    assert "network = wireguard" in top and "\nidle-stop = never\n" in first and "idle-stop" not in second
 
 
 def test_site_with_a_name_that_is_no_host(demo, tmp_path):

@@ -52,8 +52,10 @@ $text = array_map(fn($value) => htmlspecialchars($value === false ? 'not counted
 	<h1><?= $text['host'] ?></h1>
 	<dl>
 		<dt>page made by</dt><dd><?= $text['php'] ?></dd>
+<?php if ($page['data'] !== 'unknown'): ?>
 		<dt>file served by</dt><dd><?= $text['data'] ?></dd>
+<?php endif ?>
 		<dt>visits</dt><dd><?= $text['visits'] ?></dd>
 	</dl>
-	<p class="way">you → lighttpd → <b><?= $text['php'] ?></b> → NFSv4 → <b><?= $text['data'] ?></b> → OCFS2 on DRBD</p>
+	<p class="way">you → lighttpd → <b><?= $text['php'] ?></b> → NFSv4 → <b><?= $page['data'] === 'unknown' ? 'a data node' : $text['data'] ?></b> → OCFS2 on DRBD</p>
 </main>
