@@ -143,6 +143,15 @@ def test_what_a_site_brings_from_another_host_and_nobody_reads_is_named(site):
     assert code == 0 and len(said.splitlines()) == 1, said
 
 
+def test_a_site_with_apache_is_not_told_that_its_htaccess_has_no_effect(site):
+    with open(site.where / "cluster.conf", "a", encoding="ascii") as file:
+        file.write("[share b.example]\naddress = nfs-a\nuser = 1002\nhtaccess = yes\n")
+    (site.data / "b.example").mkdir()
+    os.chown(site.data / "b.example", 1002, GROUP)
+    code, said = site.fill("b.example", archive=tar((".htaccess", "Options -Indexes"), ("paid/.htaccess", "deny from all")))
+    assert code == 0 and ".htaccess" not in said, said
+
+
 def test_each_htaccess_that_denies_is_named(site):
     """A shop's paid downloads became public without a word."""
     code, said = site.fill(f"{SHARE}/shop", archive=tar(

@@ -77,8 +77,8 @@ static void note_htaccess(struct walk *walk, int fd, const struct stat *st, int 
 	const size_t size = served_read(fd, ".htaccess", text, sizeof(text));
 
 	if (depth == 0)
-		note(walk, ".htaccess is not read here: `supervisor import .htaccess` writes what "
-			   "it says for cluster.conf");
+		note(walk, ".htaccess needs `htaccess = yes`; without it, `supervisor import "
+			   ".htaccess` translates simple rules for cluster.conf");
 	if (((off_t)size != st->st_size || htaccess_denies(text, size)) &&
 	    walk->denials++ < DENIALS_NAMED)
 		note(walk, "%s denies access, and may have no effect here", walk->path);
