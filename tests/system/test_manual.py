@@ -168,3 +168,18 @@ def test_the_first_cluster_file_and_its_config_disks_are_right(tmp_path):
     (tmp_path / "cluster.conf").write_text(re.sub(r"\[node data1\].*?(?=\[address)", lambda _: "".join(sections), cluster, flags=re.S), "utf-8")
     run(disks)
     assert len(list(tmp_path.glob("*-config.img"))) == 6
+
+
+def test_the_status_pages_password_is_of_a_kind_that_the_web_nodes_accept(tmp_path):
+    """The manual made a hash that they ignore as too slow, so nobody could log in."""
+    kind = re.search(r"openssl passwd (-\w+)", blocks("operate/monitor.md", "The status page")[1])[1]
+    for folder in ("out", "srv/status.example"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "cluster.conf").write_text((TOP / "tests/fuzz/corpus/fuzz_cluster/cluster.conf").read_text()
+                                           + "[site status.example]\naddress = nfs-a\nuser = 1500\npassword = / /.htpasswd\n")
+    (tmp_path / "srv/status.example/.htpasswd").write_bytes(b"ops:" + subprocess.check_output(["openssl", "passwd", kind, "secret"]))
+    with subprocess.Popen([BINARY, "worker", "passwords", tmp_path / "srv", tmp_path / "out"], stderr=subprocess.PIPE, text=True,
+                          env={"SUPERVISOR_CONFIG": tmp_path, "SUPERVISOR_NODE": "web1"}) as worker:
+        said = worker.stderr.readline()
+        worker.kill()
+    assert "has 1 passwords that count" in said
