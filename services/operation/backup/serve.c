@@ -172,7 +172,7 @@ static void work(struct server *s)
 		 phrases.text + (*phrases.text != '\0'));
 	worker_alarm(alarm, false);
 	const struct job *job = schedule_running(&s->schedule);
-	/* client/routing.py looks for the first word. */
+	/* client/connection/routing.py looks for the first word. */
 	worker_status("active%s%s%s", job ? ": " : "",
 		      job && job->kind == JOB_PROVES ? "proof of " : "", job ? job_title(job) : "");
 	s->report_ms = loop_now_ms() + REPORT_MS;

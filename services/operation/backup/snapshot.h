@@ -7,7 +7,7 @@
  *   incomplete   its job has failed
  *   since:TIME   the site was added after that purge of its name (purged.h)
  *   cluster      has certificates, SSH host key, purges, users' services and profiles, and
- *                /tmp/settings with cluster.conf and the secrets; client/rebuild.py reads these
+ *                /tmp/settings with cluster.conf and the secrets; the client reads these
  */
 #ifndef SUPERVISOR_SERVICES_BACKUP_SNAPSHOT_H
 #define SUPERVISOR_SERVICES_BACKUP_SNAPSHOT_H
