@@ -13,7 +13,7 @@ from connection.clusters import ClientError, UsageError
 from connection.command import Command, parse
 from connection.transport import Transport, printable
 from importer import site_import
-from installation import connect, create, defaults, members, rescue, restart, revive, upgrade, vm_move
+from installation import connect, create, defaults, members, repair, rescue, restart, revive, upgrade, vm_move
 
 ON_ALL_NODES = ("why", "version", "fence")  # without --node and without arguments
 
@@ -51,6 +51,9 @@ def manage_clusters(command: Command) -> int:
         case ["restart", cluster_file]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
                 return answer(command, restart.run(transport, command, cluster_file))
+        case ["repair", *nodes] if len(nodes) <= 1:
+            with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
+                return answer(command, repair.run(transport, command, next(iter(nodes), None)))
         case ["defaults"]:
             with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
                 return apply_defaults(transport, command)
@@ -58,7 +61,7 @@ def manage_clusters(command: Command) -> int:
             print(json.dumps(clusters.names()) if command.has("--json") else "\n".join(clusters.names()))
             return 0
     raise UsageError("expected `cluster create FILE`, `cluster upgrade`, `cluster defaults`, `cluster restart FILE`, `cluster rescue MACHINE`, "
-                     "`cluster connect ADDRESS`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
+                     "`cluster repair`, `cluster connect ADDRESS`, `cluster connect CLUSTER-FILE HOST-KEYS` or `cluster list`")
 
 
 def refuse_extras(command: Command, arguments: int, *options: str) -> None:

@@ -194,8 +194,6 @@ class Cluster:
             raise DemoError("this demo has the tunnel, which does not go with --plain or images without a disk: "
                             "`demo reset` removes it, another --state DIR has its own")
         self.shares = shares(self.site) if self.site else []
-        if self.site == SITE and not self.plain:  # the sample page reads .served-by, which a site that can rest lacks
-            self.shares[0] = dataclasses.replace(self.shares[0], lines=(*self.shares[0].lines, "idle-stop = never"))
         if self.app:
             self.app_share = application.share_of(self.app, self.build, say)
             if self.count:

@@ -494,20 +494,6 @@ def test_an_application_gets_a_new_demo_if_the_disks_are_too_small_and_the_earli
     assert "`demo reset`" in demo.run("up", code=1)[1], "an application that has grown keeps its demo"
 
 
-def test_the_sample_site_of_a_new_demo_never_rests(tmp_path, monkeypatch):
-    """Its page said `unknown` in place of its data node."""
-    state = State(tmp_path)
-    state.make()
-    cluster = command.recipe.Cluster(state, str(BUILD), None, None)
-    monkeypatch.setattr(cluster, "_bake", lambda role, say: None)
-    monkeypatch.setattr(cluster, "image", lambda role: str(tmp_path))
-    for name in ("vmlinuz", "initrd", "cmdline"):
-        (tmp_path / name).touch()
-    cluster.prepare(print)
-    top, first, second = (tmp_path / "cluster/cluster.conf").read_text().split("\n[share ")
-    assert "network = wireguard" in top and "\nidle-stop = never\n" in first and "idle-stop" not in second
-
-
 def test_site_with_a_name_that_is_no_host(demo, tmp_path):
     (tmp_path / "site/Not A Host").mkdir(parents=True)
     (tmp_path / "site/c.example").mkdir()

@@ -1,6 +1,5 @@
 """The replicated disk and the filesystem on it lose their link, their lock manager's control, and a machine's power or time."""
 
-import contextlib
 import json
 import os
 import re
@@ -11,7 +10,7 @@ import pytest
 import clients
 import disks
 import faults
-from nodes import DEADLINE_S, SHARES, TOP, agent, of_role, qmp_events, recipe, wait_for
+from nodes import DEADLINE_S, SHARES, TOP, UP_S, CommandFailed, of_role, qmp_events, recipe, wait_for
 from test_4_nfs import assert_kept, keep_through
 
 BLOCK_BYTES = 4096  # of the filesystem
@@ -172,53 +171,43 @@ def makes_directory(cluster, client):
     return visitor.attempts[0].promised
 
 
-def spoil(cluster, path):
-    """The inode of this file of the filesystem, on both disks, while the data machines are off."""
+def spoil_allocators(cluster):
+    """Those of extent blocks, on both disks, while the data machines are off. A directory needs such a block when it grows large."""
     tools = disks.Tools(os.path.join(cluster.image("data"), "initrd"), os.path.join(cluster.directory, "data-image"))
     for node in of_role("data"):
         disk = os.path.join(cluster.state.disks, f"{node}-data.raw")
-        block = int(re.search(r"Inode: (\d+)", tools.run("debugfs.ocfs2", "-R", f"stat {path}", disk).stdout).group(1))
-        with open(disk, "r+b") as file:
-            file.seek(block * BLOCK_BYTES)
-            assert file.read(7) == b"INODE01"
-            file.seek(block * BLOCK_BYTES)
-            file.write(b"\xff" * 64)
-
-
-def reboot(cluster, node):
-    with contextlib.suppress(agent.NoAnswer, agent.Refused):  # that is how it answers
-        cluster.ctl(node, "reboot")
+        for slot in range(2):
+            chains = tools.run("debugfs.ocfs2", "-R", f"stat //extent_alloc:{slot:04}", disk).stdout
+            with open(disk, "r+b") as file:
+                file.seek(int(re.search(r"(?m)^\s+0(?:\s+\d+){3}\s+(\d+)$", chains).group(1)) * BLOCK_BYTES)
+                assert file.read(7) == b"GROUP01"
+                file.seek(-7, os.SEEK_CUR)
+                file.write(b"\xff" * 7)
 
 
 def test_a_filesystem_with_an_error_in_it_is_written_to_by_the_other_machine_until_it_is_repaired(cluster):
     """The steps are those of docs/troubleshoot/recovery.md, "Repair the filesystem"."""
+    many = {f"many/a-file-with-a-long-name-{number}": b"" for number in range(150)}
     cluster.wait_home()  # data1 stops first: what data2 has made would be only in data2's journal on data1's disk
-    assert makes_directory(cluster, 77)
     for node in of_role("data"):
         cluster.demo("stop", node)
-    spoil(cluster, "/a.example/records/mkdir-77-1")
+    spoil_allocators(cluster)
     for node in of_role("data"):
         cluster.demo("start", node)
     cluster.wait_home()
     before = visits(cluster)
-    assert not makes_directory(cluster, 77)  # data1 reads the inode
+    with pytest.raises(CommandFailed):
+        cluster.send("data1", "a.example", many)
     wait_for("data2 serves what data1 cannot write", lambda: cluster.service("data2", "serve@nfs-a")["state"] == "ready")
     count_on(cluster, before)
     assert "read-only: /data met an error" in cluster.do("data1", "why") and "read-only" in cluster.do("data1", "status")
     assert "alarm=read-only" in cluster.do("web1", "members")
     in_use = cluster.ctl("data2", "start", "ocfs2-check")
     assert in_use.code == 1 and "is it mounted?" in in_use.err
-    cluster.do("data2", "stop", "ocfs2-check")
-    cluster.do("data1", "drain", timeout=DEADLINE_S)
-    cluster.do("data2", "stop", "ocfs2", "--force", timeout=DEADLINE_S)
-    cluster.do("data2", "start", "ocfs2-check", timeout=DEADLINE_S)
-    assert "mkdir-77-1" in cluster.do("data2", "log", "ocfs2-check")
-    for node in ("data2", "data1"):
-        booted = cluster.members("web1")[node]["generation"]
-        reboot(cluster, node)
-        wait_for(f"{node} has begun a new life", lambda node=node, old=booted: cluster.members("web1")[node]["generation"] > old)
-        cluster.wait_ready([node])
+    assert "1. drain data1" in cluster.demo("client", "cluster", "repair", code=1).stderr
+    assert "[GROUP_" in cluster.demo("client", "cluster", "repair", "--yes", timeout=UP_S).stderr
     whole_again(cluster, before)
+    cluster.send("data1", "a.example", many)
     assert makes_directory(cluster, 77)
 
 

@@ -215,6 +215,8 @@ static const struct verb verbs[] = {
 	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "restart FILE [--yes]", "stop all nodes to change lease or voters",
 	 .role = VERB_LOCAL},
+	{"cluster", cmd_client, "repair [NODE] [--yes]",
+	 "repair the filesystem; the sites go offline", .role = VERB_LOCAL},
 	{"cluster", cmd_client, "defaults [--yes]", "add the settings that new clusters get",
 	 .role = VERB_LOCAL},
 	{"cluster", cmd_client, "connect ADDRESS[:PORT] [--yes]",
