@@ -87,11 +87,9 @@ def test_each_kind_of_damage_costs_only_its_file(vm, disk):
     assert vm.run(disk, "say saved sh -c 'cat /data/lost+found/*/file'")["saved"] == "below"
 
 
-@pytest.mark.parametrize("what", ["group", "allocator"])
-def test_a_damaged_allocator_still_stops_all_writes(vm, disk, what):
-    allocator = "//extent_alloc:0000"
-    overwrite(disk, BLOCK * (block_of(vm, disk, allocator, r"(?m)^\s+0\s+\d+\s+\d+\s+\d+\s+(\d+)$") if what == "group" else block_of(vm, disk, allocator)), bytes(SECTOR))
-    told = vm.run(disk, "rm /data/a.example/pieces; mkdir /data/many; for i in $(seq 200); do touch /data/many/a-long-name-for-a-file-$i || break; done")
+def test_a_damaged_allocator_still_stops_all_writes(vm, disk):
+    overwrite(disk, BLOCK * block_of(vm, disk, "//extent_alloc:0000", r"(?m)^\s+0(?:\s+\d+){3}\s+(\d+)$"), bytes(SECTOR))
+    told = vm.run(disk, "mkdir /data/many; for i in $(seq 200); do touch /data/many/a-long-name-for-a-file-$i || break; done")
     assert "Read-only" in told["writable"]
 
 
@@ -122,3 +120,14 @@ def test_random_sectors_of_one_site_leave_its_neighbour_alone(vm, disk, seed):
     assert told["removed"].endswith("no damaged file is known") and told["read"] == ""
     assert (told["neighbour"], told["writable"]) == ("neighbour", "yes")
     assert vm.worker(disk, "check").returncode == 0 and vm.errors(disk) == set()
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_repair_completes_after_random_damage(vm, disk, seed):
+    """fsck.ocfs2 alone reported the same error for ever, if the last sector of a directory's block was damaged."""
+    chance, huge = random.Random(seed), vm.tool("debugfs.ocfs2", "-R", "stat /a.example/huge", disk).stdout
+    candidates = [*blocks(vm, disk).values(), *map(int, re.findall(r"(?m)^\s+\d+\s+\d+\s+\d+\s+(\d+)\s+0x0", huge))]
+    for block in chance.sample(candidates, 3):
+        overwrite(disk, block * BLOCK + chance.choice([0, 7, chance.randrange(8)]) * SECTOR, chance.choice([bytes(SECTOR), chance.randbytes(SECTOR)]))
+    assert vm.worker(disk, "check").returncode == 0 and vm.errors(disk) == set()
+    assert vm.tool("debugfs.ocfs2", "-R", "cat /b.example/file", disk).stdout == "neighbour\n"

@@ -1,10 +1,13 @@
 #include "services/storage/ocfs2/repair.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "services/storage/ocfs2/superblock.h"
@@ -17,6 +20,12 @@
 #define KILLED	      128
 /* fsck.ocfs2 would append zeros to a sound file that has space reserved past its end. */
 #define DECLINED "[INODE_SPARSE_SIZE] "
+
+/* It repairs all of a directory block's trailer (fs/ocfs2/ocfs2_fs.h) but the signature. */
+#define BAD_TRAILER   "pass2: Bad magic number in directory block while reading dir block "
+#define TRAILER_BYTES 64
+#define SIGNATURE_AT  16
+#define SIGNATURE     "DIRTRL1"
 
 struct dialogue {
 	int from, to;
@@ -60,28 +69,65 @@ static void converse(struct dialogue *d)
 	}
 }
 
+static void sign_trailer(const char *device, uint64_t number)
+{
+	const int fd = open(device, O_RDWR | O_EXCL | O_CLOEXEC);
+	struct ocfs2_block block;
+	uint8_t *trailer = block.byte + sizeof(block.byte) - TRAILER_BYTES;
+	const bool is_read = ocfs2_read_block(fd, number, "", &block) == 0;
+
+	memset(trailer, 0, TRAILER_BYTES);
+	memcpy(trailer + SIGNATURE_AT, SIGNATURE, sizeof(SIGNATURE));
+	if (!is_read || ocfs2_write_block(fd, number, &block) < 0)
+		log_warn("repair the directory block %" PRIu64, number);
+	close(fd);
+}
+
+/* The errors are kept apart from the questions, in which the name of a file could imitate one. */
+static unsigned long follow_errors(const char *device, int fd)
+{
+	FILE *errors = fdopen(fd, "r");
+	unsigned long corrections = 0;
+	char line[PATH_MAX];
+
+	if (!errors || fseek(errors, 0, SEEK_SET) < 0)
+		fatal("read the errors of " FSCK);
+	while (fgets(line, sizeof(line), errors)) {
+		fputs(line, stderr);
+		if (strncmp(line, BAD_TRAILER, strlen(BAD_TRAILER)) != 0)
+			continue;
+		sign_trailer(device, strtoull(line + strlen(BAD_TRAILER), NULL, 10));
+		corrections++;
+	}
+	fclose(errors);
+	return corrections;
+}
+
 /* -F: it knows nothing of our lock manager, and asks whether really nobody has it mounted. */
 static int fsck(const char *device, const char *options, unsigned long *corrections)
 {
 	const char *const argv[] = {FSCK, options, device, NULL};
 	struct dialogue d = {0};
+	const int errors = memfd_create("errors", MFD_CLOEXEC);
 	int input[2];
 	pid_t pid;
 
-	if (pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2)
+	if (errors < 0 || pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2)
 		fatal("prepare the input of " FSCK);
 	d.to = input[1];
-	d.from = subprocess_open(
-		&(struct subprocess){.argv = (char *const *)(uintptr_t)argv, .input = input[0]},
-		&pid);
+	d.from = subprocess_open(&(struct subprocess){.argv = (char *const *)(uintptr_t)argv,
+						      .input = input[0],
+						      .errors = errors},
+				 &pid);
 	if (d.from < 0)
 		fatal("start " FSCK);
 	converse(&d);
 	close(d.from);
 	close(input[0]);
 	close(input[1]);
-	*corrections = d.corrections;
-	return subprocess_wait(pid);
+	const int code = subprocess_wait(pid);
+	*corrections = d.corrections + follow_errors(device, errors);
+	return code;
 }
 
 static bool remove_reflinks(const char *device)
