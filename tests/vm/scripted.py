@@ -105,7 +105,7 @@ class Scripted:
         """`@ocfs2 VERB` with the image's tools, as the only data node."""
         lone = re.sub(r"(?ms)^\[node data2\].*?(?=^\[)", "", self.cluster)
         lone = re.sub(r"(?m)^voters = .*", "voters = data1", lone).replace("data2", "data1")
-        for name in ("conf", "dev", "proc"):
+        for name in ("conf", "dev", "run"):
             (self.root / name).mkdir(exist_ok=True)
         (self.root / "conf/cluster.conf").write_text(lone)
         (self.root / "dev/urandom").write_bytes(os.urandom(BLOCK))

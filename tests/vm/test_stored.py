@@ -22,8 +22,8 @@ SYNCHRONISED = re.compile(r"will sync (\d+) KB")
 
 
 @contextlib.contextmanager
-def unpacked(number=1):
-    with own_machines("stored") as cluster:
+def unpacked(number=1, plain=True):
+    with own_machines("stored", plain=plain) as cluster:
         cluster.site = os.path.join(DEMO, "site")
         os.makedirs(cluster.state.path)
         subprocess.run(["tar", "-C", cluster.state.path, "--zstd", "-xf", os.path.join(TOP, f"tests/vm/stored/format-{number}.tar.zst")],
@@ -190,3 +190,24 @@ def test_format_6_becomes_format_7_with_the_sites_online(monkeypatch):
             for path, words in (("/note.txt", "stored-by-141e51e"), ("/größe.txt", "umlaut"),
                                 ("/sql.php?q=SELECT COUNT(*), SUM(id) FROM orders", "600 180300")):
                 wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site)[1].split() == words.split())
+
+
+def test_format_8_serves_after_reflinks_have_damaged_it(monkeypatch):
+    """test_reflinks.py tells how these disks were damaged. On 3caf2431 both data nodes turn read-only."""
+    monkeypatch.setenv("DEMO_OPTIONS", "")
+    with unpacked("8-damaged", plain=False) as cluster:
+        def is_whole():
+            for site, path, words in (("a.example", "/note.txt", "stored-by-3caf2431"), ("a.example", "/reflinks/inline", "s" * 200),
+                                      ("a.example", "/reflinks/twice", "p" * 16384), ("a.example", "/copies.php", "539c6e74 539c6e74 54eb80d0"),
+                                      ("moved.example", "/old.php", "70 2485"),
+                                      ("moved.example", "/sql.php?q=SELECT COUNT(*), SUM(id) FROM orders", "800 320400")):
+                wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site, 120)[1].split() == words.split(), 600)
+
+        cluster.up("--database")
+        cluster.wait_home(600)
+        is_whole()
+        assert cluster.do("data1", "scrub", "now", "a.example", timeout=600) == "no damaged file is known\n"
+        assert re.search(r"a.example: reflinks removed from \d+ files, and left in 0", cluster.do("data1", "log", "scrub"))
+        cluster.demo("kill", "data1")
+        is_whole()
+        assert "read-only" not in cluster.ctl("data2", "why").out

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "services/storage/ocfs2/superblock.h"
@@ -108,12 +107,12 @@ static int fsck(const char *device, const char *options, unsigned long *correcti
 {
 	const char *const argv[] = {FSCK, options, device, NULL};
 	struct dialogue d = {0};
-	const int errors = memfd_create("errors", MFD_CLOEXEC);
+	const int errors = open("/run", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	int input[2];
 	pid_t pid;
 
 	if (errors < 0 || pipe2(input, O_CLOEXEC) < 0 || write(input[1], "y\n", 2) != 2)
-		fatal("prepare the input of " FSCK);
+		fatal("prepare the streams of " FSCK);
 	d.to = input[1];
 	d.from = subprocess_open(&(struct subprocess){.argv = (char *const *)(uintptr_t)argv,
 						      .input = input[0],
