@@ -22,7 +22,7 @@ from unpacked import PHP_VERSION
 CLONE_NEWNET = 0x40000000
 NODES = test_web_server.CLUSTER.partition("[share")[0]
 ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes")
-SERVICES = ("log lighttpd wake php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} "
+SERVICES = ("log backends lighttpd wake php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} "
             "cron@%{shares.cron} command@%{shares}")
 
 
@@ -40,6 +40,7 @@ class Front(test_web_server.Site):
         self.supervised = Supervised(dict.fromkeys(ELSEWHERE, NOTHING), SERVICES, namespace=True, extra=["--node=php1"])
         self.change("wake/wake", "/run/supervisor", "@RUN@")
         self.change("php-cgi/php-cgi@", "/run/supervisor", "@RUN@")
+        self.change("backends/backends", "ready = notify", "ready = now")  # it waits for the gossip
         self.change("php-cgi/access-logs", "@access-logs ", "@access-logs --every=1 ")
         # This node's datagrams come from web1's address. It would repeat its own hits, and refill a purged cache.
         self.change("page-cache/page-warm", " %{addresses.web}", " 127.0.0.5")

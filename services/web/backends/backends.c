@@ -22,6 +22,7 @@
 
 #include "services/web/backends/feature.h"
 #include "services/web/backends/gate.h"
+#include "services/web/backends/turns.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"
 #include "src/kernel/bpf.h"
@@ -310,6 +311,8 @@ int backends_worker(int argc, char **argv)
 	if (gate.cgroup_fd < 0)
 		log_warn("find the services' cgroup: the web server finds out for itself who "
 			 "answers");
+	else if (turns_attach(gate.cgroup_fd) < 0)
+		log_warn("limit the buffers of nginx: a large response delays the others");
 	set_gate(&gate);
 	if (gate.count == 0)
 		worker_ready();

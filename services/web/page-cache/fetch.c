@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "services/web/backends/turns.h"
 #include "services/web/page-cache/admit.h"
 #include "services/web/page-cache/feature.h"
 #include "services/web/page-cache/pages.h"
@@ -337,6 +338,7 @@ void fetch_serve(int client, const struct cluster *cluster, struct in_addr serve
 	char name[NAME_BYTES] = "";
 
 	f.request.fd = client;
+	setsockopt(client, SOL_SOCKET, SO_SNDBUF, &(int){TURN_BYTES}, sizeof(int));
 	if (!receive_head(&f.request, -1, 0))
 		return;
 	sscanf(head_value(f.request.text, "Site-Name"), "%31s", name);
