@@ -184,3 +184,17 @@ def test_an_alarm_says_that_lines_of_a_log_were_lost(node):
         log.write((b"x" * 4000 + b"\n") * 2500)
     node.supervised.ctl("start", "access-logs")
     wait_for("the alarm", lambda: "lines of c.example were lost" in node.supervised.ctl("why").stdout)
+
+
+def test_a_flood_of_log_lines_takes_no_room_from_the_others_while_nobody_stores_them(node):
+    """Only the service that stores the lines limited them, and only between its waits. The logs share their memory with the cached pages."""
+    flooded, quiet = (node.in_run(f"access-log/{name}.example") for name in "db")
+    assert node.supervised.ctl("stop", "access-logs").returncode == 0
+    node.ask("/name.txt?kept", "b.example")
+    for _ in range(2200):
+        node.ask("/name.txt?" + "q" * 3000, "d.example", Referer="\xe4" * 2000, User_Agent="\xe4" * 2000)
+    wait_for("the alarm", lambda: "web-limit: d.example had more requests than its access log" in node.supervised.ctl("why").stdout)
+    assert flooded.stat().st_blocks * 512 <= 16 << 20 < flooded.stat().st_size and b"?kept" in quiet.read_bytes()
+    node.ask("/name.txt?after", "d.example")
+    node.supervised.ctl("start", "access-logs")
+    wait_for("the next line", lambda: any("?after" in file.read_text() for file in node.path("d.example").glob(".logs/*")))

@@ -151,7 +151,7 @@ class Site:
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))
             shutil.chown(os.path.join(self.place, name), owner)
-        services = "log lighttpd spool access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
+        services = "log lighttpd spool web-limits access-log@%{shares} %{passwords} php-cgi@%{shares} warm-up@%{shares.warm-up}"
         self.supervised = Supervised({}, services, files=files, extra=["--node=php1"])
         for share, user in (("a.example", 800), ("b.example", 1001), ("c.example", 800), ("d.example", 800), ("e.example", 800)):
             self.file(share, "index.php", TELL)

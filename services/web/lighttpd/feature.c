@@ -140,6 +140,7 @@ static const struct worker workers[] = {
 	{"one-address", one_address_worker},
 	{"passwords", passwords_worker},
 	{"spool", spool_worker},
+	{"web-limits", web_limits_worker},
 	{0},
 };
 

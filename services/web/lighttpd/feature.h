@@ -61,6 +61,9 @@ struct site_place {
 
 struct site_place web_site_place(const struct cluster_share *site);
 
+/* Adds the addresses from which the sites' own requests come, each once. False: out of memory. */
+bool web_php_sources(struct arena *arena, const struct cluster *cluster, struct words *sources);
+
 /* What to use instead of the key `header` for a header of that name; NULL: it is allowed. */
 const char *web_header_instead(const char *name, size_t length);
 
@@ -70,5 +73,6 @@ extern const struct variable web_variables[];
 int one_address_worker(int argc, char **argv);
 int passwords_worker(int argc, char **argv);
 int spool_worker(int argc, char **argv);
+int web_limits_worker(int argc, char **argv);
 
 #endif

@@ -61,7 +61,8 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	const struct web_settings *top = web_settings(cluster);
 	char *text = NULL;
 	size_t size = 0;
-	FILE *out = open_memstream(&text, &size);
+	struct words sources = {0};
+	FILE *out = web_php_sources(arena, cluster, &sources) ? open_memstream(&text, &size) : NULL;
 
 	if (!out)
 		return NULL;
@@ -70,6 +71,9 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	fprintf(out, " post=%llu", (unsigned long long)php_post_bytes(site));
 	if (top->client_requests)
 		fprintf(out, " client-requests=%u", top->client_requests);
+	fputs(" php-sources=,", out);
+	for (size_t i = 0; i < sources.count; i++)
+		fprintf(out, "%s,", sources.word[i]);
 	put_rule(out, "root", web_site(site)->root);
 	put_each(out, "host-root", &web_site(site)->host_roots, 1);
 	if (web_site(site)->front_controller)

@@ -1,5 +1,7 @@
 /* The variables of the web server's templates. */
+#include <arpa/inet.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/rules.h"
@@ -139,10 +141,46 @@ static bool read_client_requests(struct expansion *e)
 	return most == 0 || variable_add_number(e, most);
 }
 
+static bool add_source(struct arena *arena, struct words *sources, struct in_addr address)
+{
+	char *text = arena_printf(arena, "%s", inet_ntoa(address));
+	bool known = address.s_addr == 0;
+
+	for (size_t i = 0; text && i < sources->count; i++)
+		known |= strcmp(sources->word[i], text) == 0;
+	return text && (known || words_add(arena, sources, text));
+}
+
+/* A request to a public web address leaves the tunnel, and comes from the node's endpoint. */
+bool web_php_sources(struct arena *arena, const struct cluster *cluster, struct words *sources)
+{
+	bool good = true;
+
+	for (size_t i = 0; good && i < cluster->node_count; i++)
+		if (strcmp(cluster->node[i].role, "php") == 0)
+			good = add_source(arena, sources, cluster->node[i].address.address) &&
+			       add_source(arena, sources, cluster->node[i].endpoint);
+	return good;
+}
+
+static bool read_php_sources(struct expansion *e)
+{
+	return web_php_sources(e->arena, e->cluster, e->words) || variable_add(e, NULL);
+}
+
+/* served.lua has the same factor. nginx refuses a limit above 16 bits. */
+static bool read_php_node_requests(struct expansion *e)
+{
+	return variable_add_number(e,
+				   MIN(2 * web_settings(e->cluster)->client_requests, UINT16_MAX));
+}
+
 const struct variable web_variables[] = {
 	{"balance", OF_CLUSTER, FORM_TEXT, .at = offsetof(struct web_settings, balance)},
 	{"trusted-proxies", OF_CLUSTER, FORM_WORDS, .at = offsetof(struct web_settings, proxies)},
 	{"client-requests", OF_CLUSTER, FORM_LIST, .read = read_client_requests},
+	{"php-node-requests", OF_CLUSTER, FORM_VALUE, .read = read_php_node_requests},
+	{"php-sources", OF_CLUSTER, FORM_LIST, .read = read_php_sources},
 	{"passwords", OF_CLUSTER, FORM_LIST, .read = read_password_service},
 	{"share.no-php", OF_SITE, FORM_LIST, .read = read_no_php},
 	{"share.closed", OF_SITE, FORM_LIST, .read = read_closed},

@@ -9,6 +9,7 @@ local FILE_BYTES_MAX = 128 << 10 -- a slow client keeps an expired copy alive
 local ENTRY_BYTES = 8 << 10
 local SITE_BYTES, NODE_BYTES = 1 << 20, 2 << 20
 
+local compression = loadfile("/usr/lib/supervisor/compression.lua", "t", _ENV)()
 local round = {}
 
 return function(site, r)
@@ -23,6 +24,8 @@ return function(site, r)
 	local file = round.requests[key] % REQUESTS_MIN == 0 and lighty.c.stat(r.req_attr["physical.path"])
 	if not file or file.st_size > FILE_BYTES_MAX or file.st_mtime > now - UNCHANGED_S or (r.resp_header["Cache-Control"] or ""):find("no%-[cs]") then
 		return false
+	elseif compression.is_costly(r, file.st_size) then
+		return false -- nginx would compress each hit, and no budget would count that
 	end
 	local bytes = file.st_size + ENTRY_BYTES
 	local own = (round.bytes[site.name] or 0) + bytes

@@ -70,6 +70,7 @@ local function build()
 
 	function rules.set_headers(r, site)
 		local header = r.resp_header
+		r.req_env["RESPONSE_OF"], r.req_env["LIMITS_CLIENTS"] = site.name, site["client-requests"] -- for compression.lua
 		for _, line in ipairs(site.header) do
 			local name, value = line:match("^([^:]+):%s*(.*)$")
 			header[name] = value
