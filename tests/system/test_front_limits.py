@@ -186,7 +186,7 @@ def test_an_alarm_says_that_lines_of_a_log_were_lost(node):
     wait_for("the alarm", lambda: "lines of c.example were lost" in node.supervised.ctl("why").stdout)
 
 
-def test_a_flood_of_log_lines_takes_no_room_from_the_others_while_nobody_stores_them(node):
+def test_a_flooded_log_takes_no_room_from_the_others(node):
     """Only the service that stores the lines limited them, and only between its waits. The logs share their memory with the cached pages."""
     flooded, quiet = (node.in_run(f"access-log/{name}.example") for name in "db")
     assert node.supervised.ctl("stop", "access-logs").returncode == 0

@@ -92,7 +92,7 @@ def test_a_rate_limit_holds_for_a_php_node_and_raises_the_alarm(site):
     assert "e.example refused a php node for its rate-limit" in alarm(site, lambda: status(site, "e", path="/search") == 429)
 
 
-def test_a_php_node_at_its_limit_of_connections_raises_the_alarm_and_no_other_client_does():
+def test_only_a_php_nodes_connections_raise_the_alarm():
     def is_closed(source):
         with contextlib.suppress(ConnectionError):
             return not status(front, "b", source)
