@@ -143,7 +143,7 @@ def databases(tmp_path_factory):
     made.tend()
     yield made
     made.stop()
-    assert "Shutdown complete" in made.log("server")
+    wait_for("its last message", lambda: "Shutdown complete" in made.log("server"))
 
 
 def test_each_site_has_its_own_and_gets_at_no_other(databases):

@@ -20,6 +20,8 @@ KEYS = {
     GOOD: "", OLD: "quota = 16M", "rows.example": "quota = 20M", "empty.example": "database-size = 2M", "programs.example": "database-size = 2M",
     "group.example": "database-size = 16M", "undo.example": "database-size = 16M", "scratch.example": "database-size = 16M",
     "many.example": "database-connections = 3", "events.example": "database-connections = 3", "busy.example": "",
+    "temp.example": "database-size = 16M", "files.example": "database-size = 16M", "tables.example": "database-memory = 32M", "locks.example": "",
+    "snapshot.example": "database-size = 16M", "small.example": "database-size = 16M",
     "memory.example": "database-memory = 32M", "slow.example": "database-time = 2s", "sort.example": "database-size = 1G",
 }
 CLUSTER = """cluster = c
@@ -49,13 +51,13 @@ def was_killed(said):
 class Server(Databases):
     """Its first process only holds the namespaces, so the server can be restarted."""
 
-    def __init__(self, where):
+    def __init__(self, where, sites=KEYS):
         super().__init__(where)
         self.place, self.alarms, self.server = where / "place", {}, None
-        for site in KEYS:
+        for site in sites:
             (self.shares / site).mkdir(exist_ok=True)
         (where / "cluster.conf").write_text(CLUSTER + "".join(
-            f"[share {site}]\naddress = nfs\nuser = {1001 + number}\ndatabase = yes\n{keys}\n" for number, (site, keys) in enumerate(KEYS.items())))
+            f"[share {site}]\naddress = nfs\nuser = {1001 + number}\ndatabase = yes\n{keys}\n" for number, (site, keys) in enumerate(sites.items())))
         self.start("holder", "unshare", "--mount", "--net", "sh", "-c",
                    f"ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs -o size={DISK_MIB}M none {self.place} && "
                    f"touch /run/{os.getpid()} && exec sleep inf")
@@ -169,11 +171,74 @@ def test_a_database_without_rows_has_a_size_too(server, site, statement):
     ("undo.example", "CREATE TABLE t SELECT seq, REPEAT('x', 4000) AS word FROM seq_1_to_100; BEGIN;"
      + "UPDATE t SET word = REPEAT(MD5(RAND()), 125); DO SLEEP(0.02);" * 400),
     ("scratch.example", "CREATE TEMPORARY TABLE t SELECT REPEAT('x', 1 << 18) FROM seq_1_to_1000 WHERE SLEEP(0.01) = 0"),
-], ids=["of a query", "undo records", "temporary table"])
+    ("files.example", "SELECT seq FROM seq_1_to_99999 WHERE seq % 20 OR SLEEP(0.005) = 0 ORDER BY REPEAT(MD5(seq), 32)"),
+], ids=["of a query", "undo records", "temporary table", "sort file"])
 def test_temporary_data_is_limited(server, site, statement):
     assert was_killed(server.ask(site, statement))
     server.await_alarm(f"{site} went over database-size (16M) with temporary")
     assert server.neighbour_writes()
+
+
+@contextlib.contextmanager
+def writing_slowly(server, site):
+    """An old transaction that has changed a row, in a long statement."""
+    server.ask(site, "CREATE OR REPLACE TABLE slow (n INT)")
+    with server.running(site, "BEGIN; INSERT INTO slow VALUES (1); DO SLEEP(600)") as clients:
+        wait_for("its transaction", lambda: "User sleep" in server.ask(site, "SHOW PROCESSLIST"))
+        yield clients[0]
+
+
+def test_a_temporary_table_costs_its_own_site_the_privilege_until_it_is_gone(server):
+    """The neighbour with the longest statement was killed and blamed, and only a restart returned its privilege."""
+    site, create = "temp.example", "CREATE TEMPORARY TABLE t (word MEDIUMBLOB);"
+    with writing_slowly(server, "small.example") as neighbour:
+        assert was_killed(server.ask(site, create + "INSERT INTO t VALUES (REPEAT('x', 1 << 20)); DO SLEEP(0.1);" * 300))
+        server.await_alarm(f"{site} went over database-size (16M) with temporary tables and can create no more")
+        assert neighbour.poll() is None and "small.example" not in server.alarms["limits"]
+    wait_for("its privilege", lambda: server.ask(site, create) == "")
+    assert server.inside(server.place / "files/ibtmp1").stat().st_size <= 16 << 20
+
+
+def test_undo_records_of_other_sites_end_only_the_transaction_that_keeps_them(server):
+    """They counted for the small limit of a neighbour that had changed one row."""
+    def undo_mib():
+        return int(server.as_root("SELECT COUNT >> 6 FROM information_schema.INNODB_METRICS WHERE NAME = 'trx_rseg_current_size'"))
+
+    site, churn = "snapshot.example", "UPDATE churn SET word = REPEAT(MD5(RAND()), 125); DO SLEEP(0.02);" * 10
+    server.ask(GOOD, "CREATE TABLE churn SELECT seq, REPEAT('x', 4000) AS word FROM seq_1_to_100")
+    with server.running(site, "START TRANSACTION WITH CONSISTENT SNAPSHOT; DO SLEEP(2); DO SLEEP(600)") as (reader,):
+        wait_for("its snapshot", lambda: "SLEEP(600)" in server.ask(site, "SHOW PROCESSLIST"))
+        with writing_slowly(server, "small.example") as neighbour:
+            wait_for("its end", lambda: server.ask(GOOD, churn) == "" and reader.poll(), 600)
+            server.await_alarm(f"{site} kept a transaction open until")
+            assert neighbour.poll() is None and "small.example" not in server.alarms["limits"]
+    wait_for("the purge", lambda: undo_mib() < 16)
+
+
+def test_open_tables_count_for_the_memory_of_their_site(server):
+    """Each HANDLER took 26 KiB that was charged to nobody."""
+    site = "tables.example"
+    server.ask(site, "CREATE TABLE t (n INT)")
+    assert was_killed(server.ask(site, "".join(f"HANDLER t OPEN h{n};" for n in range(3000)) + "DO SLEEP(600)"))
+    server.await_alarm(f"{site} went over database-memory (32M) with open tables")
+
+
+def test_row_locks_get_a_quarter_of_the_buffer_pool(server):
+    """InnoDB keeps them there, and refuses all sites when they fill it."""
+    site = "locks.example"
+    server.ask(site, "CREATE TABLE t SELECT seq, REPEAT('x', 7000) AS word FROM seq_1_to_4000")
+    with server.running(site, "BEGIN; SELECT COUNT(*) INTO @n FROM t LOCK IN SHARE MODE; DO SLEEP(600)", 50) as clients:
+        server.await_alarm(f"{site} filled a quarter of the buffer pool with row locks", deadline_s=300)
+        assert server.neighbour_writes() and any(client.poll() is None for client in clients)
+    server.ask(site, "DROP TABLE t")
+
+
+def test_abandoned_xa_transactions_cannot_take_all_slots(server):
+    """They outlive their connection and the server. Without a free slot no site can write."""
+    prepare = "XA START '{0}'; INSERT INTO xa VALUES (1); XA END '{0}'; XA PREPARE '{0}';\nconnect\n"
+    server.run(*server.client(GOOD), input="CREATE TABLE xa (n INT);" + "".join(map(prepare.format, range(1001))))
+    server.await_alarm("abandons many prepared XA transactions")
+    wait_for("their end", lambda: len(server.as_root("XA RECOVER").splitlines()) < 10)
 
 
 def test_a_site_gets_only_its_share_of_the_connections(server):

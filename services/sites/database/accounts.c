@@ -5,6 +5,7 @@
 
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
+#include "services/sites/database/scratch.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
@@ -18,6 +19,21 @@
 	"SET STATEMENT lock_wait_timeout = 0 FOR FLUSH TABLES mysql.time_zone, "               \
 	"mysql.time_zone_name, mysql.time_zone_leap_second, mysql.time_zone_transition, "      \
 	"mysql.time_zone_transition_type; END//\nDELIMITER ;\n"
+
+const char *accounts_without_role(const char *user)
+{
+	return strncmp(user, LOAD_ROLE, strlen(LOAD_ROLE)) == 0 ? user + strlen(LOAD_ROLE) : user;
+}
+
+const char *accounts_main_of(char *user)
+{
+	uint64_t borrower = 0;
+
+	user[strcspn(user, ":")] = '\0';
+	const char *name = accounts_without_role(user);
+	const char *tried = scratch_site(name, &borrower);
+	return tried ? tried : name;
+}
 
 struct account_scope accounts_scope(const char *name)
 {

@@ -26,6 +26,11 @@ int accounts_find(struct client *client, struct site_accounts *accounts, int sto
 /* Creates what is missing, and sets each password (database/credentials.h). Returns likewise. */
 int accounts_create(struct client *client, const struct site_accounts *accounts, int stop);
 
+/* A routine or event whose definer is the role of a load runs under that name. */
+const char *accounts_without_role(const char *user);
+/* The site's main account, for any user under which it can run a statement. Cuts `user`. */
+const char *accounts_main_of(char *user);
+
 struct account_scope {
 	char text[2 * 64 + 5]; /* for the server's longest name */
 };

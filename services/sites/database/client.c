@@ -146,10 +146,14 @@ static int hide_supervisor(const void *unused)
 	return 0;
 }
 
-pid_t client_run_server(int in, int out, char *const argument[])
+pid_t client_run_server(int in, int out, int errors, char *const argument[])
 {
-	return subprocess_start(&(struct subprocess){
-		.argv = argument, .input = in, .output = out, .prepare = hide_supervisor});
+	return subprocess_start(&(struct subprocess){.argv = argument,
+						     .input = in,
+						     .output = out,
+						     .errors = errors,
+						     .flags = SUBPROCESS_TIED,
+						     .prepare = hide_supervisor});
 }
 
 bool client_ended_well(pid_t pid)

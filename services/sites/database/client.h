@@ -24,6 +24,7 @@ struct database {
 	const char *password; /* needed only to load */
 	const char *socket;
 	const char *host; /* in place of `socket`: the caller is the site, and has $MYSQL_PWD */
+	bool damaged; /* a dump leaves out the tables that cannot be read, and fails if there is none */
 };
 
 static inline const char *database_user(const struct database *database)
@@ -62,7 +63,7 @@ int client_answer(struct client *client, char *line, size_t bytes, int stop, int
 pid_t client_run(int in, int out, const char *const argument[]);
 /* A temporary server. It does not take the service's sockets, whose clients wait for the real
  * server, and it does not report its start or its end to the supervisor. -1 with errno. */
-pid_t client_run_server(int in, int out, char *const argument[]);
+pid_t client_run_server(int in, int out, int errors, char *const argument[]);
 bool client_ended_well(pid_t pid);
 
 /* Replaces control characters by spaces, for names and messages that a site can choose. */

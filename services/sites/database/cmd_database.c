@@ -1,5 +1,5 @@
 /*
- * supervisor database [dump SITE | load SITE [FILE] | upgrade] [--json], on the data node that runs the
+ * supervisor database [dump SITE | load SITE [FILE] | unlock SITE | upgrade] [--json], on the data node that runs the
  * server, and `access SITE` on any data or php node: lists the databases, writes one to standard
  * output, puts such a file into one. The work is done by MariaDB's own programs.
  */
@@ -11,6 +11,7 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/cmd_upgrade.h"
+#include "services/sites/database/crashes.h"
 #include "services/sites/database/credentials.h"
 #include "services/sites/database/dump.h"
 #include "services/sites/database/extra.h"
@@ -178,16 +179,17 @@ int cmd_database(int argc, char **argv)
 	char *extra = options.arguments > 1 ? strdupa(options.argument[1]) : NULL;
 	const char *site = strsep(&extra, "/");
 	const bool dumps = site && options.arguments == 2 && strcmp(verb, "dump") == 0;
-
-	const bool asks = site && !extra && options.arguments == 2 && strcmp(verb, "access") == 0;
+	const bool whole_site = site && !extra && options.arguments == 2;
+	const bool asks = whole_site && strcmp(verb, "access") == 0;
+	const bool unlocks = whole_site && strcmp(verb, "unlock") == 0;
 
 	if (!site && strcmp(verb, "upgrade") == 0)
 		return server_is_here() ? cmd_database_upgrade(&options) : EXIT_NO;
-	if (*verb && !dumps && !asks && (!site || strcmp(verb, "load") != 0))
-		return usage_error(
-			argv[0],
-			"found %s, expected access, dump or load, and a site, or upgrade alone",
-			verb);
+	if (*verb && !dumps && !asks && !unlocks && (!site || strcmp(verb, "load") != 0))
+		return usage_error(argv[0],
+				   "found %s, expected access, dump, load or unlock, and a site, "
+				   "or upgrade alone",
+				   verb);
 	if (site && (strlen(site) >= NAME_BYTES || *site == '-' ||
 		     site[strspn(site, "abcdefghijklmnopqrstuvwxyz0123456789.-")]))
 		return usage_error(argv[0], "found \"%s\", expected the name of a site", site);
@@ -202,6 +204,8 @@ int cmd_database(int argc, char **argv)
 	if (name_of_database(CLIENT_SOCKET, site, name) < 0 ||
 	    (extra && select_extra(site, extra, &database) < 0))
 		return EXIT_NO;
+	if (unlocks)
+		return crashes_unlock(CLIENT_SOCKET, name) < 0 ? EXIT_NO : EXIT_FINE;
 	if (!dumps)
 		return load(site, extra, database, &options);
 	answer_is_whole();

@@ -40,6 +40,16 @@ int copy_write(const struct database *database, int fd)
 	return dump_write(database, preamble, fd);
 }
 
+int copy_write_readable(const struct database *database, int fd)
+{
+	struct database damaged = *database;
+
+	if (copy_write(database, fd) == 0)
+		return 0;
+	damaged.damaged = true;
+	return ftruncate(fd, 0) < 0 || lseek(fd, 0, SEEK_SET) < 0 ? -1 : copy_write(&damaged, fd);
+}
+
 time_t copy_find(const char *folder, const char *site, const char *suffix, time_t until,
 		 char path[PATH_MAX])
 {
@@ -76,7 +86,7 @@ time_t copy_keep(const struct database *database, const char *folder, const char
 	const int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
 		log_warn("create %s", draft);
-	} else if (tree_close(fd, copy_write(database, fd)) == 0) {
+	} else if (tree_close(fd, copy_write_readable(database, fd)) == 0) {
 		if (rename(draft, path) == 0 && replace_sync_directory(folder) == 0 &&
 		    replace_sync_directory(parent) == 0)
 			return now;

@@ -22,7 +22,9 @@
 
 /* -1 with a message printed. */
 int copy_write(const struct database *database, int fd);
-/* Adds a file to the folder, whole and synced. Returns its time, or 0 with a message printed. */
+/* For a way back, and not for a backup: leaves out damaged tables, with a warning. */
+int copy_write_readable(const struct database *database, int fd);
+/* Adds such a file to the folder, whole and synced. Returns its time, or 0 with a message printed. */
 time_t copy_keep(const struct database *database, const char *folder, const char *site,
 		 const char *suffix, char path[PATH_MAX]);
 /* The site's last one up to that time. Returns its time, or 0 if there is none. */

@@ -7,7 +7,8 @@
  *                         is the server, mariadbd, with more options, which gets to know its
  *                         configuration file SETTINGS, and by that its files in DIR, once it has
  *                         the lock (lock.h; `none` where no other machine can have the files), and
- *                         if it is the right version for them (upgrade.h)
+ *                         if it is the right version for them (upgrade.h); a child reads its
+ *                         messages (observer.h)
  *   tend [--portable-names] SOCKET DATA SITE…
  *                         looks after the server at SOCKET and the sites' databases (tend.h)
  *   limits SOCKET DIR     holds the sites to their limits (watch.h)
@@ -31,10 +32,13 @@
 #include <unistd.h>
 
 #include "services/sites/database/aria_log.h"
+#include "services/sites/database/crashes.h"
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/lock.h"
 #include "services/sites/database/name.h"
+#include "services/sites/database/observer.h"
+#include "services/sites/database/recovery.h"
 #include "services/sites/database/relay.h"
 #include "services/sites/database/reserve.h"
 #include "services/sites/database/sizes.h"
@@ -43,6 +47,7 @@
 #include "services/sites/database/upgrade.h"
 #include "services/sites/database/usage.h"
 #include "services/sites/database/watch.h"
+#include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
@@ -114,7 +119,7 @@ static int place(const char *directory, const char *user)
 }
 
 /* The settings come last, so they override the derived sizes. */
-static bool print_settings(int to, const char *directory, const char *settings)
+static bool print_settings(FILE *to, const char *directory, const char *settings)
 {
 	const struct server_sizes sizes = sizes_of_server(capacity_read());
 	struct statvfs disk;
@@ -124,7 +129,7 @@ static bool print_settings(int to, const char *directory, const char *settings)
 	const unsigned log_mib = sizes_log_mib(disk.f_blocks * disk.f_frsize / MIB,
 					       disk.f_bavail * disk.f_frsize / MIB,
 					       usage_of_file(directory, "ib_logfile0") / MIB);
-	return dprintf(to,
+	return fprintf(to,
 		       "%s"
 		       "innodb-log-file-size = %uM\n"
 		       "aria-pagecache-buffer-size = %uM\n"
@@ -159,14 +164,42 @@ static int prepare(const char *directory, const char *settings, char *const argu
 	return upgrade_prepare(argument[0], directory, settings, argument + 1);
 }
 
+/* Writes the server's configuration file to `to`. `traced`: crashes.h. False with a message printed. */
+static bool configure(int to, const char *directory, const char *settings, char *const argument[],
+		      bool *traced)
+{
+	struct buffer text = {0};
+	bool good = print_settings(buffer_begin(&text), directory, settings);
+
+	buffer_end(&text);
+	if (!good)
+		log_warn("derive the settings of " SERVER);
+	good = good && recovery_run(&(struct recovery){directory, text.text, argument}) == 0;
+	if (good) {
+		worker_status("starting");
+		FILE *file = fdopen(to, "w");
+		if (file) {
+			fprintf(file, "%s[mariadbd]\n", text.text);
+			*traced = crashes_prepare(directory, file);
+		}
+		good = file && fclose(file) == 0;
+		if (!good)
+			log_warn("tell " SERVER " its settings");
+	}
+	free(text.text);
+	return good;
+}
+
 /*
  * Beside the server, which is loaded and waits, as its child: waits until this node is to serve, and
  * for the lock, and only then tells it, through `to`, where its settings are, and by them its files.
- * A server that was told nothing has none.
+ * A server that was told nothing has none. Returns whether the server has the trace of crashes.h.
  */
-static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char *directory,
-			   const char *settings, char *const argument[])
+static bool tell(pid_t server, int gate, int lock, int to, const char *directory,
+		 const char *settings, char *const argument[])
 {
+	bool traced = false;
+
 	signal(SIGCHLD, SIG_DFL);
 	worker_explains(true);
 	/* One that ends while it waits leaves nobody behind who would take the lock. */
@@ -178,11 +211,10 @@ static _Noreturn void tell(pid_t server, int gate, int lock, int to, const char 
 		_exit(0);
 	}
 	worker_status("waiting until no other server can write to %s", directory);
-	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, argument) == 0) {
-		worker_status("starting");
-		if (print_settings(to, directory, settings))
-			_exit(0);
-		log_warn("tell " SERVER " its settings");
+	if ((lock < 0 || lock_take(lock) == 0) && prepare(directory, settings, argument) == 0 &&
+	    configure(to, directory, settings, argument, &traced)) {
+		prctl(PR_SET_PDEATHSIG, 0); /* it ends after the server's last message */
+		return traced;
 	}
 	worker_explain();
 	kill(server, SIGTERM);
@@ -203,8 +235,9 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	const int gate = worker_gate();
 	const struct capacity machine = capacity_read();
 	int settled[2];
+	int said[2];
 
-	if (shared && held < 0)
+	if ((shared && held < 0) || observer_pipe(said) < 0)
 		return 1;
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
 	snprintf(pool, sizeof(pool), "--innodb-buffer-pool-size=%uM",
@@ -215,6 +248,8 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	snprintf(session_most, sizeof(session_most), "--maximum-%s", session + 2);
 	for (int i = 0; i < count; i++)
 		argument[5 + i] = option[i];
+	if (*server.messages)
+		argument[5 + count] = server.messages;
 	signal(SIGCHLD, SIG_IGN); /* the server knows of no child */
 	const pid_t teller = pipe(settled) < 0 ? -1 : fork();
 	if (teller < 0) {
@@ -223,15 +258,19 @@ static int serve(const char *lock, const char *directory, const char *settings, 
 	}
 	if (teller == 0) {
 		close(settled[0]);
-		tell(self, gate, held, settled[1], directory, settings, argument);
+		close(said[1]);
+		observer_run(said[0], directory,
+			     tell(self, gate, held, settled[1], directory, settings, argument));
+		_exit(0);
 	}
 	close(settled[1]);
 	if (gate >= 0)
 		close(gate);
 	snprintf(defaults, sizeof(defaults), "--defaults-file=/proc/self/fd/%d", settled[0]);
-	if (*server.messages)
-		argument[5 + count] = server.messages;
+	const int messages = fcntl(2, F_DUPFD_CLOEXEC, 0);
+	dup2(said[1], 2);
 	execv(server.path, argument);
+	dup2(messages, 2);
 	log_warn("run %s", server.path);
 	return 1;
 }

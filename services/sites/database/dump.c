@@ -1,6 +1,7 @@
 #include "services/sites/database/dump.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <signal.h>
 #include <sodium.h>
@@ -27,6 +28,15 @@
 	"TABLE_TYPE = 'VIEW' EXCEPT SELECT HEX(TABLE_NAME) FROM information_schema.COLUMNS WHERE " \
 	"TABLE_SCHEMA = '%s' LIMIT %d;\nSELECT '';\n"
 
+/* Two lines for each table: its name, and a checksum that is NULL if a row cannot be read. */
+#define CHECKSUMS                                                                         \
+	"SET NAMES utf8mb4;\nUSE `%s`;\nDELIMITER //\n"                                   \
+	"BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; "          \
+	"FOR t IN (SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE "       \
+	"TABLE_SCHEMA = DATABASE() AND TABLE_TYPE <> 'VIEW') DO SELECT HEX(t.name); "     \
+	"EXECUTE IMMEDIATE CONCAT('CHECKSUM TABLE `', REPLACE(t.name, '`', '``'), '`'); " \
+	"END FOR; END//\nDELIMITER ;\nSELECT '';\n"
+
 /*
  * mariadb-dump fails on a history by transaction numbers. Before MariaDB 11.5 a present row ends in
  * 2038, so a later server would load it as history.
@@ -40,32 +50,52 @@
 
 struct dump_plan {
 	char history[8];			     /* the response to HISTORY */
-	char option[BROKEN_VIEWS_MAX][OPTION_BYTES]; /* --ignore-table=DATABASE.VIEW */
-	size_t count;
+	char option[BROKEN_VIEWS_MAX][OPTION_BYTES]; /* --ignore-table=DATABASE.NAME */
+	size_t count, tables; /* the first ones are damaged tables, the others views */
 	bool has_floats;
 	pid_t relay; /* dump_floats.h */
 };
+
+static void leave_out(struct dump_plan *plan, const char *database, const char *hex)
+{
+	char name[200] = "";
+
+	sodium_hex2bin((unsigned char *)name, sizeof(name) - 1, hex, strlen(hex), NULL, NULL, NULL);
+	snprintf(plan->option[plan->count++], OPTION_BYTES, "--ignore-table=%s.%s", database, name);
+}
+
+/* Returns as client_answer(), and -1 if all tables can be read. */
+static int find_damaged(struct client *client, const char *database, struct dump_plan *plan)
+{
+	char name[2 * OPTION_BYTES];
+	char sum[2 * OPTION_BYTES];
+	int answered = 0;
+
+	fprintf(client->to, CHECKSUMS, database);
+	while ((answered = client_answer(client, name, sizeof(name), -1, STALL_MS)) > 0 && *name &&
+	       (answered = client_answer(client, sum, sizeof(sum), -1, STALL_MS)) > 0)
+		if (fnmatch("*\tNULL", sum, 0) == 0 && plan->count < BROKEN_VIEWS_MAX)
+			leave_out(plan, database, name);
+	plan->tables = plan->count;
+	return answered > 0 && plan->count == 0 ? -1 : answered;
+}
 
 static int make_plan(const struct database *database, struct dump_plan *plan)
 {
 	struct client client;
 	char line[2 * OPTION_BYTES];
-	int answered;
 
 	if (client_open_for(&client, database) < 0)
 		return -1;
+	plan->count = plan->tables = 0;
+	int answered = database->damaged ? find_damaged(&client, database->name, plan) : 1;
 	fprintf(client.to, BROKEN_VIEWS, database->name, database->name, BROKEN_VIEWS_MAX);
 	fprintf(client.to, HISTORY, database->name, database->name);
 	fprintf(client.to, "SELECT EXISTS (SELECT 1 " FLOAT_COLUMNS ");\n", database->name);
-	plan->count = 0;
-	while ((answered = client_answer(&client, line, sizeof(line), -1, STALL_MS)) > 0 && *line &&
-	       plan->count < BROKEN_VIEWS_MAX) {
-		char name[200] = "";
-		sodium_hex2bin((unsigned char *)name, sizeof(name) - 1, line, strlen(line), NULL,
-			       NULL, NULL);
-		snprintf(plan->option[plan->count++], OPTION_BYTES, "--ignore-table=%s.%s",
-			 database->name, name);
-	}
+	while (answered > 0 &&
+	       (answered = client_answer(&client, line, sizeof(line), -1, STALL_MS)) > 0 && *line &&
+	       plan->count < BROKEN_VIEWS_MAX)
+		leave_out(plan, database->name, line);
 	if (answered > 0)
 		answered =
 			client_answer(&client, plan->history, sizeof(plan->history), -1, STALL_MS);
@@ -85,7 +115,8 @@ static void report_omissions(const struct database *database, struct dump_plan *
 	if (plan->has_floats && database->host)
 		dump_floats_are_short(database);
 	for (size_t i = 0; i < plan->count; i++)
-		log_warnx("the view %s is broken, and is not in the dump",
+		log_warnx(i < plan->tables ? "the table %s is damaged, and is not in the copy"
+					   : "the view %s is broken, and is not in the dump",
 			  client_printable(strchr(plan->option[i], '=') + 1));
 	if (strcmp(plan->history, "omit") == 0)
 		log_warnx("the history of system-versioned tables is not in the dump: that needs "

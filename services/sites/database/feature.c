@@ -186,6 +186,8 @@ static const struct verb verbs[] = {
 	{"database", cmd_database, "load SITE[/NAME] --back [--as-of=TIME] [--force]",
 	 "undo a load", .role = VERB_ADMIN, .node = "data", .service = "database-tend",
 	 .spread = VERB_ONCE},
+	{"database", cmd_database, "unlock SITE", "let in a site that has crashed the server",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend", .spread = VERB_ONCE},
 	{"database", cmd_database, "upgrade [--yes]", "upgrade to the image's newest MariaDB",
 	 .role = VERB_ADMIN, .node = "data", .service = "database-tend"},
 	{0},

@@ -28,6 +28,16 @@ struct sized_file {
 
 static int events = -1;
 
+struct folder_name folder_of_database(const char *name)
+{
+	struct folder_name folder = {""};
+
+	for (size_t used = 0; *name; name++)
+		used += (size_t)snprintf(folder.text + used, sizeof(folder.text) - used,
+					 strchr(".-$", *name) ? "@%04x" : "%c", *name);
+	return folder;
+}
+
 uint64_t folder_file_bytes(int directory, const char *name)
 {
 	struct stat file;

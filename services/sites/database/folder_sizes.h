@@ -15,6 +15,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct folder_name {
+	char text[5 * 64 + 1];
+};
+
+/* As the server encodes the name of a database that this program has made. */
+struct folder_name folder_of_database(const char *name);
+
 /* All zero at first. */
 struct folder_size {
 	uint64_t innodb, other_engines, temporary; /* bytes */

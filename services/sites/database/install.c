@@ -27,8 +27,9 @@ static const char *const statements[] = {
 };
 
 /* The user root of this machine is the server's, by the socket file, and nobody else is. */
-static const char begin[] = "SET enforce_storage_engine = NULL;\nCREATE DATABASE mysql;\nUSE "
-			    "mysql;\nSET @auth_root_socket='root';\n";
+static const char begin[] =
+	"SET enforce_storage_engine = NULL;\nCREATE DATABASE IF NOT EXISTS mysql;\n"
+	"USE mysql;\nSET @auth_root_socket='root';\n";
 
 static int copy(FILE *to, const char *name)
 {
@@ -49,6 +50,11 @@ static int copy(FILE *to, const char *name)
 		log_warn("hand %s to the server", path);
 	fclose(from);
 	return good ? 0 : -1;
+}
+
+int install_print_missing_tables(FILE *to)
+{
+	return fputs(begin, to) < 0 ? -1 : copy(to, statements[0]);
 }
 
 /* The server, reading from the returned stream what it is to do. */
@@ -72,7 +78,7 @@ static FILE *begin_server(const char *server, const char *settings, const char *
 	snprintf(defaults, sizeof(defaults), "--defaults-file=%s", settings);
 	snprintf(data, sizeof(data), "--datadir=%s", files);
 	if (pipe2(in, O_CLOEXEC) < 0 ||
-	    (*pid = client_run_server(in[0], 0, (char *const *)(uintptr_t)argument)) < 0) {
+	    (*pid = client_run_server(in[0], 0, 0, (char *const *)(uintptr_t)argument)) < 0) {
 		log_warn("start %s", server);
 		return NULL;
 	}

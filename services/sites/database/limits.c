@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "services/sites/database/feature.h"
+#include "services/sites/database/folder_sizes.h"
 #include "services/sites/database/sizes.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/storage/quota/feature.h"
@@ -18,8 +19,12 @@
 #define ALARM_MS	    60000 /* after the last excess */
 #define BUSY_TIMES	    4 /* database-cpus; fewer queries at once are an ordinary busy site */
 #define BUSY_ALARM_MS	    3000
-#define LONG_MS		    1000 /* of a statement or transaction that is no ordinary page's */
-#define LOGINS_MOST	    100	 /* at once; each holds one of the server's connections */
+#define LONG_MS		    1000      /* of a statement or transaction that is no ordinary page's */
+#define LOGINS_MOST	    100	      /* at once; each holds one of the server's connections */
+#define IBTMP_STEP	    (4 * MIB) /* innodb-autoextend-increment */
+#define PAGE_BYTES	    (UINT64_C(16) << 10)
+#define TABLE_BYTES	    (UINT64_C(32) << 10) /* of each use of a table; no session is charged for it */
+#define LOCKS_PART	    4 /* of the buffer pool; all sites get errors when locks have three quarters */
 #define NICE_MOST	    19
 
 static uint32_t php_nodes(const struct cluster *cluster)
@@ -69,6 +74,17 @@ const char *limits_site_name(const struct watched_site *site)
 	return site->share ? site->share->name : site->name;
 }
 
+const struct watched_site *limits_site_of_folder(const struct server_view *view, const char *folder)
+{
+	for (size_t i = 0; i < view->site_count; i++)
+		if (strcmp(folder_of_database(view->site[i].name).text, folder) == 0)
+			return &view->site[i];
+	for (size_t i = 0; i < view->extra_count; i++)
+		if (strcmp(folder_of_database(view->extra[i].name).text, folder) == 0)
+			return view->extra[i].site;
+	return NULL;
+}
+
 static bool is_suspended(const struct watched_site *site)
 {
 	return site->share && site->share->suspended;
@@ -102,31 +118,60 @@ static void note(const struct server_view *view, struct watched_site *site, enum
 	site->excess_until_ms[excess] = view->now_ms + ALARM_MS;
 }
 
-/*
- * The server does not say whose temporary InnoDB tables and undo records these are. The tables are
- * charged to the longest statement that writes, the undo records to the open transaction that has
- * changed most rows. If none has changed any, the oldest one keeps the records of all others alive.
- */
-static void charge_shared_files(struct server_view *view)
+/* Of several who have extended the file, each is known to have added one step. */
+static void charge_ibtmp(struct server_view *view)
 {
-	const struct session *writer = NULL, *holder = NULL;
+	bool extends[WATCHED_MAX] = {false};
+	size_t count = view->ibtmp_writer_ended;
 
-	for (size_t i = 0; i < view->session_count; i++) {
-		const struct session *s = &view->session[i];
-		if (!s->site || !s->in_transaction)
+	for (const struct session *s = view->session; s < view->session + view->session_count;
+	     s++) {
+		if (!s->site || !s->extends || extends[s->site - view->site])
 			continue;
-		if (s->running && s->writes && (!writer || s->statement_ms > writer->statement_ms))
-			writer = s;
-		if (s->transaction_ms >= LONG_MS &&
-		    (!holder || s->rows_modified > holder->rows_modified ||
-		     (s->rows_modified == holder->rows_modified &&
-		      s->transaction_ms > holder->transaction_ms)))
-			holder = s;
+		extends[s->site - view->site] = true;
+		count++;
 	}
-	if (writer)
-		writer->site->ibtmp_bytes += view->ibtmp_growth;
-	if (holder)
-		holder->site->undo_bytes += view->undo_growth;
+	for (size_t i = 0; i < view->site_count; i++) {
+		uint64_t bytes = view->site[i].ibtmp_bytes;
+		if (extends[i])
+			bytes += count == 1 ? view->ibtmp_growth
+					    : MIN(view->ibtmp_growth / count, IBTMP_STEP);
+		view->site[i].ibtmp_bytes = MIN(bytes, view->ibtmp_bytes);
+	}
+}
+
+/*
+ * The server does not say whose undo records these are. Long transactions share their growth by the
+ * rows that they have just changed, at most a page for each row. The rest is of transactions that
+ * have ended, and stays because of the oldest open one.
+ */
+static void charge_undo(struct server_view *view)
+{
+	uint64_t rows[WATCHED_MAX] = {0};
+	uint64_t changed = 0;
+	const struct session *oldest = NULL;
+
+	for (const struct session *s = view->session; s < view->session + view->session_count;
+	     s++) {
+		if (!s->site || s->transaction_ms < LONG_MS)
+			continue;
+		rows[s->site - view->site] += s->rows_modified;
+		if (!oldest || s->transaction_ms > oldest->transaction_ms ||
+		    (s->transaction_ms == oldest->transaction_ms && s->id == view->oldest))
+			oldest = s;
+	}
+	for (size_t i = 0; i < view->site_count; i++)
+		changed += rows[i] - MIN(rows[i], view->site[i].undo_rows);
+	const uint64_t per_row = changed ? MIN(view->undo_growth / changed, PAGE_BYTES) : 0;
+	for (size_t i = 0; i < view->site_count; i++) {
+		struct watched_site *site = &view->site[i];
+		site->undo_bytes += per_row * (rows[i] - MIN(rows[i], site->undo_rows));
+		site->undo_rows = rows[i];
+	}
+	const bool same = oldest && oldest->id == view->oldest;
+	view->history_bytes =
+		same ? view->history_bytes + view->undo_growth - per_row * changed : 0;
+	view->oldest = oldest ? oldest->id : 0;
 }
 
 static void judge_size(const struct server_view *view, struct watched_site *site)
@@ -144,12 +189,14 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 	if (size > allowed || view->disk == DISK_FULL)
 		site->privileges =
 			size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER | MAY_EVENT;
-	if (is_suspended(site))
+	if (is_suspended(site) || site->locked_out)
 		site->privileges &= ~(unsigned)MAY_EVENT;
 	else if (site->partial)
 		site->privileges &= site->granted;
 	if (site->ibtmp_bytes > temporary_allowed(site) || view->no_temporary_tables)
 		site->privileges &= ~(unsigned)MAY_TEMPORARY;
+	if (site->ibtmp_bytes > temporary_allowed(site) && site->granted & MAY_TEMPORARY)
+		note(view, site, EXCESS_TEMPORARY);
 }
 
 /* Each step of nice(2) gives a thread four fifths of the weight. */
@@ -163,22 +210,30 @@ static int nice_for(uint32_t running, uint32_t cpus)
 	return nice;
 }
 
-/* Kills the largest sessions until the rest fits. */
-static void judge_memory(struct server_view *view, struct watched_site *site, uint64_t bytes)
+static uint64_t memory_of(const struct session *s, enum excess kind)
 {
-	while (bytes > site->limits.memory_bytes) {
+	return kind == EXCESS_LOCKS ? s->lock_bytes : s->memory_bytes;
+}
+
+/* Kills the largest sessions until the rest fits. */
+static void judge_memory(struct server_view *view, struct watched_site *site, enum excess kind,
+			 uint64_t allowed)
+{
+	for (;;) {
 		struct session *largest = NULL;
+		uint64_t bytes = 0;
 		for (size_t i = 0; i < view->session_count; i++) {
 			struct session *s = &view->session[i];
-			if (s->site == site && !s->kill &&
-			    (!largest || s->memory_bytes > largest->memory_bytes))
+			if (s->site != site || s->kill)
+				continue;
+			bytes += memory_of(s, kind);
+			if (!largest || memory_of(s, kind) > memory_of(largest, kind))
 				largest = s;
 		}
-		if (!largest)
+		if (!largest || bytes <= allowed)
 			return;
 		largest->kill = true;
-		bytes -= largest->memory_bytes;
-		note(view, site, EXCESS_MEMORY);
+		note(view, site, kind);
 	}
 }
 
@@ -202,7 +257,13 @@ static enum excess judge_session(const struct server_view *view, const struct se
 	if (site->temporary_bytes + site->undo_bytes > temporary_allowed(site) &&
 	    (s->running || s->in_transaction))
 		return EXCESS_TEMPORARY;
-	/* Sort files have no name, so they cannot be charged to a site. */
+	if (s->id == view->oldest && s->transaction_ms >= LONG_MS && s->trial != TRIAL_OF_ROOT &&
+	    view->history_bytes > MAX(temporary_allowed(site), view->default_limits.size_bytes))
+		return EXCESS_HISTORY;
+	/* The server does not say which of the site's sessions has them. */
+	if (site->open_tables > site->limits.memory_bytes / TABLE_BYTES)
+		return EXCESS_TABLES;
+	/* The limits of all sites together are larger than the disk. */
 	if (view->disk != DISK_WELL && view->disk_growth >= MIB && s->running &&
 	    s->statement_ms >= LONG_MS)
 		return EXCESS_DISK;
@@ -212,7 +273,6 @@ static enum excess judge_session(const struct server_view *view, const struct se
 static void judge_sessions(struct server_view *view, struct watched_site *site)
 {
 	uint32_t count = 0, running = 0;
-	uint64_t memory = 0;
 	bool holds_undo = false;
 
 	for (size_t i = 0; i < view->session_count; i++) {
@@ -228,7 +288,6 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		if (s->kill)
 			note(view, site, excess);
 		running += s->running;
-		memory += s->kill ? 0 : s->memory_bytes;
 		holds_undo |= !s->kill && s->transaction_ms >= LONG_MS;
 	}
 	if (!holds_undo)
@@ -237,7 +296,10 @@ static void judge_sessions(struct server_view *view, struct watched_site *site)
 		note(view, site, EXCESS_CONNECTIONS);
 	if (site->events > site->limits.connections)
 		note(view, site, EXCESS_EVENTS);
-	judge_memory(view, site, memory);
+	if (count > 0) {
+		judge_memory(view, site, EXCESS_MEMORY, site->limits.memory_bytes);
+		judge_memory(view, site, EXCESS_LOCKS, view->pool_bytes / LOCKS_PART);
+	}
 	site->nice = nice_for(running, site->limits.cpus);
 	if (running < BUSY_TIMES * site->limits.cpus || site->busy_since_ms == 0)
 		site->busy_since_ms = view->now_ms;
@@ -288,6 +350,8 @@ static void judge_logins(struct server_view *view)
 
 bool limits_need_threads(const struct server_view *view, uint64_t idle_bytes)
 {
+	if (view->ibtmp_growth > 0 || view->temporary_bytes > SIZE_LEAST / 2)
+		return true;
 	for (size_t i = 0; i < view->site_count; i++) {
 		const struct watched_site *site = &view->site[i];
 		uint32_t count = 0, running = 0;
@@ -306,7 +370,10 @@ void limits_judge(struct server_view *view)
 {
 	view->no_temporary_tables =
 		view->disk != DISK_WELL && (view->no_temporary_tables || view->ibtmp_growth > 0);
-	charge_shared_files(view);
+	charge_ibtmp(view);
+	charge_undo(view);
+	if (view->prepared > PREPARED_MAX)
+		view->prepared_until_ms = view->now_ms + ALARM_MS;
 	judge_logins(view);
 	for (size_t i = 0; i < view->site_count; i++) {
 		judge_size(view, &view->site[i]);
@@ -315,13 +382,20 @@ void limits_judge(struct server_view *view)
 	}
 }
 
+bool limits_await_shrinking(const struct server_view *view)
+{
+	for (size_t i = 0; i < view->site_count; i++)
+		if (view->site[i].ibtmp_bytes > temporary_allowed(&view->site[i]))
+			return true;
+	return false;
+}
+
 static unsigned long long mib(uint64_t bytes)
 {
 	return (bytes + MIB - 1) / MIB;
 }
 
-/* Begins the next part of the alarm. */
-static FILE *part(FILE *to, const char *subject)
+FILE *limits_alarm_part(FILE *to, const char *subject)
 {
 	fprintf(to, "%s%s", ftell(to) == 0 ? "database: " : "; ", subject);
 	return to;
@@ -333,18 +407,19 @@ static void print_size(const struct server_view *view, const struct watched_site
 	const uint64_t size = size_of(site), limit = site->limits.size_bytes;
 
 	if (size > size_allowed(site))
-		fprintf(part(to, name), " is over database-size (%lluM) and cannot write",
-			mib(limit));
+		fprintf(limits_alarm_part(to, name),
+			" is over database-size (%lluM) and cannot write", mib(limit));
 	else if (!(site->privileges & MAY_GROW) && view->disk == DISK_LOW)
-		fputs(" has grown on the low disk and cannot write", part(to, name));
+		fputs(" has grown on the low disk and cannot write", limits_alarm_part(to, name));
 	else if (size > limit)
-		fprintf(part(to, name),
+		fprintf(limits_alarm_part(to, name),
 			" is over database-size (%lluM) since the upgrade, and may grow to %lluM",
 			mib(limit), mib(site->allowance));
 	else if (size > limit / 10 * 9 && size > size_allowed(site) / 10 * 9)
-		fprintf(part(to, name), " has used 90 %% of database-size (%lluM)", mib(limit));
+		fprintf(limits_alarm_part(to, name), " has used 90 %% of database-size (%lluM)",
+			mib(limit));
 	if (site->ibtmp_bytes > temporary_allowed(site))
-		fprintf(part(to, name),
+		fprintf(limits_alarm_part(to, name),
 			" went over database-size (%lluM) with temporary tables and can create no "
 			"more",
 			mib(limit));
@@ -381,6 +456,20 @@ static void print_excess(const struct watched_site *site, enum excess excess, FI
 			" went over database-size (%lluM) with temporary data: connections killed",
 			mib(limits->size_bytes));
 		break;
+	case EXCESS_HISTORY:
+		fputs(" kept a transaction open until too many old rows of all sites had piled up: "
+		      "connection killed",
+		      to);
+		break;
+	case EXCESS_TABLES:
+		fprintf(to,
+			" went over database-memory (%lluM) with open tables: connections killed",
+			mib(limits->memory_bytes));
+		break;
+	case EXCESS_LOCKS:
+		fputs(" filled a quarter of the buffer pool with row locks: connections killed",
+		      to);
+		break;
 	case EXCESS_DISK:
 	case EXCESSES:
 		fputs(" ran long statements while the disk ran out: connections killed", to);
@@ -391,20 +480,29 @@ static void print_excess(const struct watched_site *site, enum excess excess, FI
 void limits_print_alarm(const struct server_view *view, FILE *to)
 {
 	if (view->disk == DISK_FULL)
-		part(to,
-		     "the disk is full: sites can only read, delete and drop until there is room");
+		limits_alarm_part(to, "the disk is full: sites can only read, delete and drop "
+				      "until there is room");
 	else if (view->disk == DISK_LOW)
-		part(to, "the disk is low: databases cannot grow");
+		limits_alarm_part(to, "the disk is low: databases cannot grow");
 	if (view->now_ms < view->flood_until_ms)
-		part(to, "a site opens many connections and does not log in");
+		limits_alarm_part(to, "a site opens many connections and does not log in");
+	if (view->now_ms < view->prepared_until_ms)
+		limits_alarm_part(
+			to, "a site abandons many prepared XA transactions: all are rolled back");
 	for (size_t i = 0; i < view->site_count; i++) {
 		const struct watched_site *site = &view->site[i];
+		if (site->locked_out && site->share)
+			fprintf(limits_alarm_part(to, site->share->name),
+				" has crashed the server twice and is locked out: supervisor "
+				"database unlock %s",
+				site->share->name);
 		print_size(view, site, to);
 		if (site->loan.state == LOAN_STUCK)
 			fputs(" has a scratch database that cannot be dropped: see the log",
-			      part(to, limits_site_name(site)));
+			      limits_alarm_part(to, limits_site_name(site)));
 		for (enum excess excess = 0; excess < EXCESSES; excess++)
 			if (view->now_ms < site->excess_until_ms[excess])
-				print_excess(site, excess, part(to, limits_site_name(site)));
+				print_excess(site, excess,
+					     limits_alarm_part(to, limits_site_name(site)));
 	}
 }

@@ -5,8 +5,9 @@
  * 1. A database over its size loses the privileges that add data. At twice its size it also loses
  *    ALTER, which until then can shrink a table.
  * 2. While the disk is low, a database may grow by `growth_when_low` only. When it is full, none may.
- * 3. Temporary tables and undo records may take as much again as the size limit. Above that, and
- *    above the limits of memory and time, connections are killed.
+ * 3. Temporary tables, sort files and undo records may take as much again as the size limit. Above
+ *    that, and above the limits of memory, time, open tables and row locks, connections are killed.
+ *    A site is charged only what it is known to have caused.
  * 4. A site's running queries together have the scheduling weight of `cpus` threads.
  * 5. A suspended site loses its sessions, and EVENT, without which the server runs none of its
  *    events. Only an operator can write then, so only the disk limits its size.
@@ -15,6 +16,7 @@
  *    first to go. If it cannot be dropped, it counts for the site's size.
  * 8. Extra databases and users (extra.h) count for their site, and have the privileges of its main
  *    account.
+ * 9. A site that is locked out (crashes.h) has no EVENT either.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H
@@ -30,7 +32,8 @@
 
 #define MIB	     (UINT64_C(1) << 20)
 #define WATCHED_MAX  (2 * CLUSTER_SHARES_MAX) /* accounts are never removed */
-#define SESSIONS_MAX 4096		      /* running events do not count for max-connections */
+#define PREPARED_MAX 1000 /* XA transactions without a connection; each has one of InnoDB's slots */
+#define SESSIONS_MAX 4096 /* running events do not count for max-connections */
 
 /* Groups of privileges that a site can lose. */
 enum { MAY_GROW = 1, MAY_ALTER = 2, MAY_TEMPORARY = 4, MAY_EVENT = 8, MAY_ALL = 15 };
@@ -43,6 +46,9 @@ enum excess {
 	EXCESS_MEMORY,
 	EXCESS_TIME,
 	EXCESS_TEMPORARY,
+	EXCESS_HISTORY,
+	EXCESS_TABLES,
+	EXCESS_LOCKS,
 	EXCESS_DISK,
 	EXCESSES
 };
@@ -66,17 +72,19 @@ struct watched_site {
 	/* Measured. */
 	char name[DATABASE_NAME_BYTES]; /* "": it has no account yet */
 	unsigned granted;		/* MAY_… */
+	bool locked_out;
 	uint32_t granted_connections, events;
 	bool has_extra, extra_differs; /* a grant or an account differs from the main one */
 	unsigned extra_granted;	       /* by any of those grants */
 	uint64_t table_bytes, program_bytes, temporary_bytes;
-	bool rests;   /* on all php nodes */
-	bool partial; /* table_bytes lacks files that are not measured yet */
+	uint64_t open_tables; /* in use; 0 unless they were counted at this look */
+	bool rests;	      /* on all php nodes */
+	bool partial;	      /* table_bytes lacks files that are not measured yet */
 
 	/* Kept by limits_judge(). */
-	uint64_t undo_bytes;  /* since its oldest open transaction */
-	uint64_t ibtmp_bytes; /* what it added to InnoDB's temporary file, which never shrinks */
-	uint64_t size_before_low; /* its size when the disk was last well */
+	uint64_t undo_bytes, undo_rows; /* of its long transactions */
+	uint64_t ibtmp_bytes;		/* what it has added to InnoDB's temporary file */
+	uint64_t size_before_low;	/* its size when the disk was last well */
 	uint64_t busy_since_ms;
 	struct loan loan;
 	uint64_t excess_until_ms[EXCESSES]; /* the alarm names it until then */
@@ -89,9 +97,11 @@ struct watched_site {
 /* A connection, or a running event. */
 struct session {
 	uint64_t id, memory_bytes, statement_ms, transaction_ms, rows_modified;
+	uint64_t lock_bytes, temporary_bytes;
 	pid_t thread;
 	struct watched_site *site; /* NULL: not logged in */
-	bool running, event, in_transaction, writes;
+	bool running, event, in_transaction;
+	bool extends; /* it has extended InnoDB's temporary file */
 	bool local;   /* by the socket file: an operator's `database load` */
 	bool borrows; /* it runs SCRATCH_REQUEST */
 	enum { TRIAL_NONE, TRIAL_OF_ROOT, TRIAL_OF_OWNER } trial;
@@ -108,9 +118,15 @@ struct server_view {
 	uint64_t now_ms;
 	enum disk_state disk;
 	uint64_t growth_when_low, free_bytes, undo_bytes, memory_bytes;
+	uint64_t pool_bytes, ibtmp_bytes, temporary_bytes, open_tables, prepared; /* of all sites */
+	bool ibtmp_writer_ended; /* a connection that has ended has extended that file */
 	uint64_t disk_growth, undo_growth, ibtmp_growth; /* bytes since the last view */
-	bool no_temporary_tables;			 /* kept by limits_judge(), as the next */
-	uint64_t flood_until_ms;
+	/* Kept by limits_judge(). */
+	bool no_temporary_tables;
+	uint64_t flood_until_ms, prepared_until_ms;
+	uint64_t oldest,
+		history_bytes; /* a session, and the undo records that its transaction keeps */
+
 	bool trial_has_events; /* enabled ones */
 	size_t site_count, extra_count, session_count;
 	struct watched_site site[WATCHED_MAX];
@@ -132,7 +148,15 @@ const char *limits_site_name(const struct watched_site *site);
 bool limits_need_threads(const struct server_view *view, uint64_t idle_bytes);
 
 void limits_judge(struct server_view *view);
+/* Whether a site has lost its temporary tables, until their file has shrunk. */
+bool limits_await_shrinking(const struct server_view *view);
 
+/* The site that has a database in that folder of the server, or NULL. */
+const struct watched_site *limits_site_of_folder(const struct server_view *view,
+						 const char *folder);
+
+/* Begins the next part of the alarm. Returns `to`. */
+FILE *limits_alarm_part(FILE *to, const char *subject);
 /* The alarm, which names each site and its key; nothing if all is well. */
 void limits_print_alarm(const struct server_view *view, FILE *to);
 

@@ -11,6 +11,7 @@
 #include "services/sites/database/dump_floats.h"
 #include "services/sites/database/load_input.h"
 #include "services/sites/database/scratch.h"
+#include "services/sites/database/seize.h"
 #include "src/base/log.h"
 #include "src/syntax/moment.h"
 
@@ -261,6 +262,8 @@ static int run(struct load *load)
 	char pinned[PATH_MAX];
 
 	name_way_back(load->request, "this load", load->second.time);
+	if (!load->request->database.host)
+		seize_drop_damaged_definitions(&load->request->database);
 	if (!run_live(load, &load->input, 0)) {
 		recover(load);
 		return -1;

@@ -4,6 +4,7 @@
 
 #include "services/sites/database/accounts.h"
 #include "services/sites/database/extra.h"
+#include "services/sites/database/folder_sizes.h"
 #include "src/base/log.h"
 
 /*
@@ -38,6 +39,20 @@
 	"WHERE TABLE_SCHEMA = '%s' AND ENGINE = 'InnoDB') DO EXECUTE IMMEDIATE " \
 	"CONCAT('LOCK TABLES `%s`.`', REPLACE(t.name, '`', '``'), '` WRITE'); END FOR; END//\n"
 
+#define DROP_EACH(query)                                                                   \
+	"FOR t IN (" query ") DO EXECUTE IMMEDIATE CONCAT('DROP TABLE IF EXISTS `%s`.`', " \
+	"REPLACE(t.name, '`', '``'), '`'); END FOR//\n"
+#define DAMAGED_DEFINITIONS                                                                       \
+	"SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = '%s' AND " \
+	"ENGINE IS NULL AND TABLE_COMMENT LIKE 'Incorrect information in file%%'"
+/* DROP DATABASE fails on the file of a table that has no definition. */
+#define INNODB_TABLES                                                                           \
+	"SELECT CONVERT(CONVERT(BINARY SUBSTRING_INDEX(NAME, '/', -1) USING filename) USING "   \
+	"utf8mb3) "                                                                             \
+	"AS name FROM information_schema.INNODB_SYS_TABLES WHERE BINARY SUBSTRING_INDEX(NAME, " \
+	"'/', 1) = '%s' "                                                                       \
+	"AND BINARY NAME NOT RLIKE '#|/FTS_'"
+
 int seize_database(const struct database *database)
 {
 	const char *name = database->name, *user = database_user(database);
@@ -47,10 +62,11 @@ int seize_database(const struct database *database)
 	return (int)client_execute(
 		database->socket,
 		"GRANT INSERT, UPDATE, CREATE, INDEX, CREATE VIEW, CREATE ROUTINE, ALTER, TRIGGER "
-		"ON %s TO '%s'//\n" NO_EVENTS EXTRA_USERS("LOCK") END_SESSIONS
+		"ON %s TO '%s'//\nALTER USER '%s' ACCOUNT UNLOCK//\n" NO_EVENTS EXTRA_USERS("LOCK")
+			END_SESSIONS
 		"IF NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE "
 		"SCHEMA_NAME = '%s') THEN CREATE DATABASE IF NOT EXISTS `%s`; END IF//\n",
-		scope.text, user, user, user, user, database->password, user, name, name);
+		scope.text, user, user, user, user, user, database->password, user, name, name);
 }
 
 /* Returns their number. One that still has a connection cannot be rolled back, and stays. */
@@ -91,6 +107,25 @@ int seize_prepared(const struct database *database, bool all)
 		  "that have no connection, also those of other sites",
 		  prepared);
 	return -1;
+}
+
+int seize_drop_damaged_definitions(const struct database *database)
+{
+	return (int)client_execute(database->socket,
+				   "SET foreign_key_checks = 0//\n" DROP_EACH(DAMAGED_DEFINITIONS),
+				   database->name, database->name);
+}
+
+int seize_empty(const struct database *database)
+{
+	const char *name = database->name;
+
+	if (seize_drop_damaged_definitions(database) < 0)
+		return -1;
+	return (int)client_execute(database->socket,
+				   "SET foreign_key_checks = 0//\n" DROP_EACH(
+					   INNODB_TABLES) "CREATE OR REPLACE DATABASE `%s`//\n",
+				   folder_of_database(name).text, name, name);
 }
 
 int seize_end(const struct database *database)

@@ -23,6 +23,8 @@
 #define ACCOUNTS                                                                                \
 	"SELECT 'account', User, " GRANTS " = User//\n"                                         \
 	"SELECT 'extra', " EXTRA_OWNER ", " GRANTS " <> User//\n"                               \
+	"SELECT 'locked', User FROM mysql.global_priv WHERE Host = '%' AND "                    \
+	"JSON_EXTRACT(Priv, '$.account_locked') = 'true'//\n"                                   \
 	"SELECT 'role', User FROM mysql.global_priv WHERE Host = ''//\n"                        \
 	"SELECT 'programs', db, SUM(2 * LENGTH(body) + LENGTH(param_list) + LENGTH(returns) + " \
 	"LENGTH(comment) + 1024), 0 FROM mysql.proc GROUP BY db//\n"                            \
@@ -32,13 +34,18 @@
 #define SESSIONS                                                                                  \
 	"SHOW PROCESSLIST//\n"                                                                    \
 	"SELECT 'transaction', trx_mysql_thread_id, GREATEST(TIMESTAMPDIFF(SECOND, trx_started, " \
-	"NOW()), 0), trx_rows_modified, trx_id <> 0 FROM information_schema.INNODB_TRX//\n"       \
-	"SELECT 'undo', COUNT * @@innodb_page_size FROM information_schema.INNODB_METRICS WHERE " \
+	"NOW()), 0), trx_rows_modified, trx_lock_memory_bytes FROM "                              \
+	"information_schema.INNODB_TRX//\n"                                                       \
+	"SELECT 'undo', COUNT * @@innodb_page_size, @@innodb_buffer_pool_size "                   \
+	"FROM information_schema.INNODB_METRICS WHERE "                                           \
 	"NAME = 'trx_rseg_current_size'//\n"                                                      \
-	"SHOW GLOBAL STATUS LIKE 'Memory_used'//\n" END
+	"SHOW GLOBAL STATUS LIKE 'Memory_used'//\nSHOW GLOBAL STATUS LIKE 'Open_tables'//\n"      \
+	"SHOW GLOBAL STATUS LIKE 'Tmp_space_used'//\n" END
 
-#define THREADS \
-	"SELECT ID, TID, GREATEST(MEMORY_USED, 0) FROM information_schema.PROCESSLIST//\n" END
+#define THREADS                                                                                 \
+	"SELECT ID, TID, GREATEST(MEMORY_USED, 0) /*M!110500 , GREATEST(TMP_SPACE_USED, 0) */ " \
+	"FROM information_schema.PROCESSLIST//\n" END
+#define TABLES "SHOW OPEN TABLES WHERE In_use > 0//\n" END
 
 static struct watched_site *site_called(struct server_view *view, const char *name)
 {
@@ -66,12 +73,6 @@ static struct watched_site *site_of_account(struct server_view *view, const char
 	return site;
 }
 
-/* A routine or event whose definer is the role of a load runs under that name. */
-static const char *without_role(const char *user)
-{
-	return strncmp(user, LOAD_ROLE, strlen(LOAD_ROLE)) == 0 ? user + strlen(LOAD_ROLE) : user;
-}
-
 /* False: the line is not about a scratch database. */
 static bool read_scratch(struct server_view *view, const char *line)
 {
@@ -80,7 +81,7 @@ static bool read_scratch(struct server_view *view, const char *line)
 	unsigned events = 0;
 
 	sscanf(line, "%15s %255s %" SCNu64 " %u", kind, name, &bytes, &events);
-	const char *of = scratch_site(without_role(name), &borrower);
+	const char *of = scratch_site(accounts_without_role(name), &borrower);
 	if (!of)
 		return false;
 	struct watched_site *site = borrower ? site_called(view, of) : NULL;
@@ -141,6 +142,8 @@ static void read_account(struct server_view *view, const char *line, bool found[
 	if (read_scratch(view, line))
 		return;
 	read_programs(view, line);
+	if (sscanf(line, "locked %255s", name) == 1 && (site = site_called(view, name)))
+		site->locked_out = true;
 	if (sscanf(line, "%15s %255s %u %u %u %u %u %64s", kind, name, &grow, &alter, &temporary,
 		   &event, &count, database) != 8)
 		return;
@@ -205,9 +208,10 @@ int survey_accounts(struct client *client, int stop, struct server_view *view)
 	char line[LINE_BYTES];
 	int answered = find_names(client, stop, view);
 
-	for (size_t i = 0; i < view->site_count; i++)
-		view->site[i].loan.program_bytes = view->site[i].program_bytes =
-			view->site[i].events = 0;
+	for (struct watched_site *site = view->site; site < view->site + view->site_count; site++) {
+		site->loan.program_bytes = site->program_bytes = site->events = 0;
+		site->locked_out = false;
+	}
 	for (size_t i = 0; i < view->extra_count; i++)
 		view->extra[i].site = NULL;
 	fputs(ACCOUNTS, client->to);
@@ -244,7 +248,7 @@ static void read_session(struct server_view *view, char *line)
 					  strcmp(field[COMMAND], "Change user") == 0);
 	char account[256];
 	snprintf(account, sizeof(account), "%.*s", (int)strcspn(field[USER], ":"), field[USER]);
-	const char *user = without_role(account), *tried = scratch_site(user, &borrower);
+	const char *user = accounts_without_role(account), *tried = scratch_site(user, &borrower);
 	if (tried)
 		s.trial = borrower ? TRIAL_OF_OWNER : TRIAL_OF_ROOT;
 	s.site = logs_in ? NULL : site_called(view, tried ? tried : user);
@@ -263,16 +267,17 @@ static struct session *session_numbered(struct server_view *view, uint64_t id)
 
 static void read_transaction(struct server_view *view, const char *line)
 {
-	uint64_t id, seconds, rows;
-	unsigned writes;
+	uint64_t id, seconds, rows, locks;
 	struct session *s;
 
-	if (sscanf(line, "transaction %" SCNu64 " %" SCNu64 " %" SCNu64 " %u", &id, &seconds, &rows,
-		   &writes) != 4 ||
-	    !(s = session_numbered(view, id)))
+	if (sscanf(line, "transaction %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, &id, &seconds,
+		   &rows, &locks) != 4)
+		return;
+	view->prepared += id == 0;
+	if (id == 0 || !(s = session_numbered(view, id)))
 		return;
 	s->in_transaction = true;
-	s->writes = writes;
+	s->lock_bytes = locks;
 	s->transaction_ms = seconds * 1000;
 	s->rows_modified = rows;
 }
@@ -282,14 +287,17 @@ int survey_sessions(struct client *client, int stop, struct server_view *view)
 	char line[LINE_BYTES];
 	int answered;
 
-	view->session_count = 0;
+	view->session_count = view->prepared = 0;
 	fputs(SESSIONS, client->to);
 	while ((answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
 		       0 &&
 	       *line) {
 		if (isdigit((unsigned char)*line))
 			read_session(view, line);
-		else if (sscanf(line, "undo %" SCNu64, &view->undo_bytes) != 1 &&
+		else if (sscanf(line, "undo %" SCNu64 " %" SCNu64, &view->undo_bytes,
+				&view->pool_bytes) != 2 &&
+			 sscanf(line, "Open_tables %" SCNu64, &view->open_tables) != 1 &&
+			 sscanf(line, "Tmp_space_used %" SCNu64, &view->temporary_bytes) != 1 &&
 			 sscanf(line, "Memory_used %" SCNu64, &view->memory_bytes) != 1)
 			read_transaction(view, line);
 	}
@@ -307,11 +315,36 @@ int survey_threads(struct client *client, int stop, struct server_view *view)
 	while ((answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
 		       0 &&
 	       *line) {
-		if (sscanf(line, "%" SCNu64 " %d %" SCNu64, &id, &thread, &memory) != 3 ||
+		uint64_t temporary = 0; /* MariaDB 10.11 does not count it */
+		if (sscanf(line, "%" SCNu64 " %d %" SCNu64 " %" SCNu64, &id, &thread, &memory,
+			   &temporary) < 3 ||
 		    !(s = session_numbered(view, id)))
 			continue;
 		s->thread = thread;
 		s->memory_bytes = memory;
+		s->temporary_bytes = temporary;
+	}
+	return answered;
+}
+
+int survey_tables(struct client *client, int stop, struct server_view *view)
+{
+	char line[LINE_BYTES];
+	char name[256];
+	uint64_t count = 0;
+	int answered = 0;
+
+	fputs(TABLES, client->to);
+	while ((answered = client_answer(client, line, sizeof(line), stop, SURVEY_PATIENCE_MS)) >
+		       0 &&
+	       *line) {
+		if (sscanf(line, "%255[^\t]%*1[\t]%*[^\t] %" SCNu64, name, &count) != 2)
+			continue;
+		const struct watched_extra *extra = extra_called(view, name);
+		struct watched_site *site =
+			extra ? extra->site : site_called(view, accounts_main_of(name));
+		if (site)
+			site->open_tables += count;
 	}
 	return answered;
 }

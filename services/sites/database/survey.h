@@ -11,10 +11,12 @@
 /* Each site's name, privileges, stored programs and events. */
 int survey_accounts(struct client *client, int stop, struct server_view *view);
 
-/* The sessions of the sites, and the server's undo records and memory. */
+/* The sessions of the sites, and what all of them together use. */
 int survey_sessions(struct client *client, int stop, struct server_view *view);
 
-/* Adds each session's thread and memory. Only for this the server needs a temporary file. */
+/* For these the server may need a temporary file. The first adds each session's thread, memory and
+ * temporary space, the second each site's open tables. */
 int survey_threads(struct client *client, int stop, struct server_view *view);
+int survey_tables(struct client *client, int stop, struct server_view *view);
 
 #endif

@@ -12,6 +12,7 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/copy.h"
+#include "services/sites/database/damaged.h"
 #include "services/sites/database/dump.h"
 #include "services/sites/database/dump_nightly.h"
 #include "services/sites/database/name.h"
@@ -123,6 +124,8 @@ static void expire_dumps(const char *data)
 	next = now + DAY_S;
 	snprintf(pattern, sizeof(pattern), "%s/" COPY_FOLDER, data);
 	copy_remove(pattern, "*", now - COPY_KEPT_S);
+	snprintf(pattern, sizeof(pattern), "%s" SERVER_FOLDER, data);
+	damaged_expire(pattern, now - KEPT_DAYS * DAY_S);
 	snprintf(pattern, sizeof(pattern), "%s" UPGRADE_DUMPS "*", data);
 	if (glob(pattern, 0, NULL, &found) != 0)
 		return;

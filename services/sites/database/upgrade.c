@@ -277,7 +277,7 @@ static bool run_server(const char *server, char *const option[], const char *con
 		argument[count++] = *option++;
 	while (*more && count < OPTIONS_MAX - 1)
 		argument[count++] = *more++;
-	const pid_t pid = client_run_server(input < 0 ? null : input, null,
+	const pid_t pid = client_run_server(input < 0 ? null : input, null, 0,
 					    (char *const *)(uintptr_t)argument);
 	if (null >= 0)
 		close(null);

@@ -33,20 +33,18 @@ uint64_t usage_of_file(const char *directory, const char *name)
 
 static void follow(struct folder_size *folder, const char *directory, const char *name)
 {
-	char path[PATH_MAX], encoded[5 * sizeof(struct scratch_name)] = "";
+	char path[PATH_MAX];
 
-	/* As the server encodes a name for the filesystem. */
-	for (size_t used = 0; *name; name++)
-		used += (size_t)snprintf(encoded + used, sizeof(encoded) - used,
-					 strchr(".-$", *name) ? "@%04x" : "%c", *name);
-	snprintf(path, sizeof(path), "%s/files/%s", directory, encoded);
-	folder_size_follow(folder, *encoded ? path : "");
+	snprintf(path, sizeof(path), "%s/files/%s", directory, folder_of_database(name).text);
+	folder_size_follow(folder, *name ? path : "");
 }
 
-/* The name of a query's temporary table has the id of its connection. */
+/* The name of a query's temporary table has the id of its connection. A server that counts sort
+ * files for a session has included these tables. */
 static void add_temporary_tables(const char *directory, struct server_view *view)
 {
 	char path[PATH_MAX];
+	uint64_t named[SESSIONS_MAX] = {0};
 	uint64_t id;
 
 	snprintf(path, sizeof(path), "%s/temporary", directory);
@@ -55,12 +53,15 @@ static void add_temporary_tables(const char *directory, struct server_view *view
 		if (sscanf(entry->d_name, "#sql-temptable-%*x-%" SCNx64, &id) != 1)
 			continue;
 		for (size_t i = 0; i < view->session_count; i++)
-			if (view->session[i].id == id && view->session[i].site)
-				view->session[i].site->temporary_bytes +=
-					folder_file_bytes(dirfd(dir), entry->d_name);
+			if (view->session[i].id == id)
+				named[i] += folder_file_bytes(dirfd(dir), entry->d_name);
 	}
 	if (dir)
 		closedir(dir);
+	for (size_t i = 0; i < view->session_count; i++)
+		if (view->session[i].site)
+			view->session[i].site->temporary_bytes +=
+				MAX(named[i], view->session[i].temporary_bytes);
 }
 
 static bool is_in_use(const struct server_view *view, const struct watched_site *site)

@@ -4,19 +4,25 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
 #include "services/sites/database/accounts.h"
+#include "services/sites/database/crashes.h"
+#include "services/sites/database/damaged.h"
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
+#include "services/sites/database/ibtmp.h"
 #include "services/sites/database/loan.h"
 #include "services/sites/database/reserve.h"
 #include "services/sites/database/scratch.h"
 #include "services/sites/database/survey.h"
 #include "services/sites/database/usage.h"
+#include "src/base/buffer.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/service/notify_message.h"
@@ -30,6 +36,8 @@
 #define VISITS_MS   3000
 #define UNSEEN	    3
 #define ACCOUNTS_MS 10000
+#define SHRINK_MS   10000
+#define TABLES_STEP 1000 /* more open tables, after which they are counted again */
 #define TAKEOVER_MS 2000 /* in which the pages that wait for the server need the machine */
 
 /* What a site has done meanwhile, such as closing the connection, must not end the client. */
@@ -53,11 +61,14 @@ struct watcher {
 	struct visits visits;
 	uint64_t visits_ms;
 	struct server_view view;
-	uint64_t accounts_ms;		     /* when they were last read */
-	uint64_t ibtmp_bytes, program_bytes; /* at the last look */
-	int nice[WATCHED_MAX];		     /* likewise */
-	uint64_t idle_bytes;		     /* the least memory that the server has had */
-	bool has_allowances;
+	uint64_t accounts_ms; /* when they were last read */
+	struct ibtmp ibtmp;
+	uint64_t shrink_ms;	/* since when a site waits for that, or the last try */
+	uint64_t open_tables;	/* the fewest since they were counted */
+	uint64_t program_bytes; /* at the last look */
+	int nice[WATCHED_MAX];	/* likewise */
+	uint64_t idle_bytes;	/* the least memory that the server has had */
+	bool has_allowances, may_trace;
 	char alarm[ALARM_BYTES];
 };
 
@@ -169,6 +180,40 @@ static void enforce(struct watcher *w)
 		disable_trial_events(to, view);
 }
 
+/* A site's temporary tables have ended with its connections. MariaDB 10.11 cannot shrink their file. */
+static void shrink_ibtmp(struct watcher *w)
+{
+	if (!limits_await_shrinking(&w->view))
+		w->shrink_ms = w->view.now_ms;
+	if (w->view.now_ms - w->shrink_ms < SHRINK_MS)
+		return;
+	w->shrink_ms = w->view.now_ms;
+	fputs("/*M!110300 SET GLOBAL innodb_truncate_temporary_tablespace_now = ON */ //\n",
+	      w->client.to);
+}
+
+/* The server does not tell whose they are. It refuses those that still have a connection. */
+static int roll_back_prepared(struct watcher *w)
+{
+	struct buffer sql = {0};
+	FILE *to = buffer_begin(&sql);
+	char line[512];
+	int answered = 0;
+
+	fputs("XA RECOVER FORMAT = 'SQL'//\nSELECT ''//\n", w->client.to);
+	/* The server writes a name in hexadecimal unless all its characters are plain. */
+	for (size_t count = 0; (answered = client_answer(&w->client, line, sizeof(line), w->signals,
+							 SURVEY_PATIENCE_MS)) > 0 &&
+			       *line;
+	     count++)
+		if (strchr(line, '\t') && count <= PREPARED_MAX)
+			fprintf(to, TOLERANT "XA ROLLBACK %s; END//\n", strrchr(line, '\t') + 1);
+	buffer_end(&sql);
+	fputs(sql.text, w->client.to);
+	free(sql.text);
+	return answered;
+}
+
 static void set_alarm(struct watcher *w, const char *text)
 {
 	if (strcmp(text, w->alarm) == 0)
@@ -207,6 +252,8 @@ static void report(struct watcher *w)
 	if (!to)
 		return;
 	publish(&w->view);
+	damaged_print_alarm(w->directory, &w->view, to);
+	crashes_print_alarm(w->directory, to);
 	limits_print_alarm(&w->view, to);
 	fclose(to);
 	set_alarm(w, text);
@@ -245,6 +292,19 @@ static int read_threads(struct watcher *w)
 	return survey_threads(&w->client, w->signals, view);
 }
 
+static int read_tables(struct watcher *w)
+{
+	struct server_view *view = &w->view;
+
+	for (size_t i = 0; i < view->site_count; i++)
+		view->site[i].open_tables = 0;
+	w->open_tables = MIN(w->open_tables, view->open_tables);
+	if (view->free_bytes < MIB || view->open_tables < w->open_tables + TABLES_STEP)
+		return 1;
+	w->open_tables = view->open_tables;
+	return survey_tables(&w->client, w->signals, view);
+}
+
 static void plan_visits(struct watcher *w)
 {
 	if (w->view.now_ms < w->visits_ms + VISITS_MS)
@@ -263,17 +323,22 @@ static void plan_visits(struct watcher *w)
 static int look(struct watcher *w)
 {
 	struct server_view *view = &w->view;
-	const uint64_t free_before = view->free_bytes, undo_before = view->undo_bytes,
-		       ibtmp_before = w->ibtmp_bytes;
+	const uint64_t free_before = view->free_bytes, undo_before = view->undo_bytes;
 	char line[8];
 
 	view->now_ms = clock_now_ms(CLOCK_MONOTONIC);
 	reserve_keep(w->directory, view);
 	int answered = read_accounts(w);
 	if (answered > 0)
+		ibtmp_measure(&w->ibtmp, w->directory, view);
+	if (answered > 0)
 		answered = survey_sessions(&w->client, w->signals, view);
 	if (answered > 0)
 		answered = read_threads(w);
+	if (answered > 0)
+		answered = read_tables(w);
+	if (answered > 0 && view->prepared > PREPARED_MAX)
+		answered = roll_back_prepared(w);
 	if (answered <= 0)
 		return answered;
 	if (!w->has_allowances)
@@ -281,12 +346,13 @@ static int look(struct watcher *w)
 	w->has_allowances = true;
 	plan_visits(w);
 	usage_measure(w->directory, view);
-	w->ibtmp_bytes = usage_of_file(w->directory, "ibtmp1");
-	view->ibtmp_growth = growth(ibtmp_before, w->ibtmp_bytes);
+	ibtmp_find_sessions(&w->ibtmp, view);
 	view->undo_growth = growth(undo_before, view->undo_bytes);
 	view->disk_growth = free_before > view->free_bytes ? free_before - view->free_bytes : 0;
 	limits_judge(view);
 	enforce(w);
+	shrink_ibtmp(w);
+	w->may_trace = w->may_trace && crashes_keep_trace(w->directory, view, w->client.to);
 	fputs("SELECT ''//\n", w->client.to);
 	answered = client_answer(&w->client, line, sizeof(line), w->signals, SURVEY_PATIENCE_MS);
 	if (answered > 0)
@@ -323,8 +389,10 @@ static void take_sites(struct watcher *w)
 	for (struct watched_site *site = view->site; site < view->site + view->site_count; site++) {
 		const struct cluster_share *share =
 			site->share ? cluster_find_share(cluster, site->share->name) : NULL;
-		if (share && !site_unchanged_in(cluster, site->share))
+		if (share && !site_unchanged_in(cluster, site->share)) {
 			memset(site->excess_until_ms, 0, sizeof(site->excess_until_ms));
+			site->ibtmp_bytes = 0;
+		}
 		site->share = share && database_site(share)->enabled ? share : NULL;
 		if (site->share)
 			watched[share - cluster->share] = true;
@@ -362,6 +430,7 @@ static int watch_server(struct watcher *w)
 		return -1;
 	fputs("SET NAMES utf8mb4, lock_wait_timeout = 2;\nDELIMITER //\n", w->client.to);
 	w->program_bytes = 0; /* so the accounts are read again */
+	w->may_trace = true;
 	do
 		reload_if_due(w);
 	while (look(w) > 0 && !is_stopped(w->signals, pause_ms(&w->view)));
@@ -376,6 +445,7 @@ int watch(const char *socket, const char *directory)
 	static struct watcher w;
 	const bool stood_by = worker_gate() >= 0;
 
+	ibtmp_open(&w.ibtmp);
 	worker_await_start();
 	w.socket = socket;
 	w.directory = directory;
