@@ -17,6 +17,7 @@ from test_database_limits import GOOD, Server
 BAD = "b.example"
 PAGE = 16384
 ROWS = "(id INT PRIMARY KEY, word VARCHAR(500), KEY (word(9))) {} SELECT seq AS id, REPEAT(MD5(seq), 9) AS word FROM seq_1_to_300"
+# DAMAGE_SEEDS="0 500" tries more.
 SEEDS = range(*map(int, os.environ.get("DAMAGE_SEEDS", "0 6").split()))
 
 
@@ -53,7 +54,12 @@ class Node(Server):
         self.as_root("SET GLOBAL innodb_max_dirty_pages_pct_lwm = 0, innodb_log_checkpoint_now = ON")
         self.orders += 1
         assert self.ask(GOOD, "INSERT INTO orders VALUES (1); CREATE OR REPLACE TABLE copy SELECT * FROM orders") == ""
-        assert self.ask(BAD, statement) == ""
+        if statement.startswith("BEGIN"):  # the next server must roll it back; the neighbour's commit flushes the log
+            self.spawn("clients", *self.client(BAD), "-e", f"{statement}; DO SLEEP(600)")
+            wait_for("its changes", lambda: "User sleep" in self.ask(BAD, "SHOW PROCESSLIST"))
+            self.ask(GOOD, "UPDATE orders SET n = n + 1")
+        else:
+            assert self.ask(BAD, statement) == ""
         self.end(how)
 
     def neighbour_is_whole(self):
@@ -160,7 +166,7 @@ def test_a_damaged_table_that_nobody_has_changed_has_the_alarm_too(node):
     node.write_then_end("DO 1")
     damage_rows(node.files / "b_example/t.ibd")
     assert node.come_up() and "ERROR" in node.ask(BAD, "SELECT SUM(LENGTH(word)) FROM t")
-    node.await_alarm(f"{BAD} has a damaged table t in", deadline_s=int(os.environ.get('D', 60)))
+    node.await_alarm(f"{BAD} has a damaged table t in")
     load_and_check(node)
     assert len(node.kept("t.ibd")) == 1
 
@@ -187,7 +193,7 @@ def test_a_file_that_cannot_be_read_costs_only_its_table(node, tmp_path, write, 
                     "-o", tmp_path / "eio.so"], input=BAD_SECTORS, text=True, check=True)
     assert node.come_up("env", f"LD_PRELOAD={tmp_path}/eio.so") and "ERROR" in node.ask(BAD, "SELECT SUM(LENGTH(word)) FROM t")
     assert node.neighbour_is_whole()
-    node.await_alarm(f"{BAD} has a damaged table t in", deadline_s=int(os.environ.get('D', 60)))
+    node.await_alarm(f"{BAD} has a damaged table t in")
     load_and_check(node)
 
 
@@ -226,7 +232,7 @@ KINDS = {"plain": "", "compressed": "ROW_FORMAT = COMPRESSED", "partitions": "PA
          "Aria": "ENGINE = Aria", "MyISAM": "ENGINE = MyISAM"}
 WRITES = ["DO 1", "UPDATE t SET word = 'changed'", "DELETE FROM t WHERE id % 2", "INSERT INTO t SELECT id + 300, word FROM t",
           "UPDATE t SET word = 'x'; RENAME TABLE t TO u, other TO t; RENAME TABLE t TO other, u TO t",
-          "XA START 'open'; UPDATE t SET word = 'changed'; XA END 'open'; XA ROLLBACK 'open'", "ALTER TABLE t FORCE; UPDATE t SET word = 'x'"]
+          "BEGIN; UPDATE t SET word = 'changed'", "ALTER TABLE t FORCE; UPDATE t SET word = 'x'"]
 
 
 def damage_at_random(path, dice):
@@ -256,13 +262,15 @@ def test_random_damage_costs_only_its_database(node, seed):
     node.write_then_end(write, dice.choice([signal.SIGTERM, signal.SIGKILL]))
     # The server cannot drop partitions without their definition.
     files = "t#" if kind == "partitions" else r"t\.|FTS"
-    path = dice.choice(sorted(path for path in (node.files / "b_example").iterdir() if re.match(os.environ.get("F", files), path.name)))
+    path = dice.choice(sorted(path for path in (node.files / "b_example").iterdir() if re.match(files, path.name)))
     print(kind, write, path.name, damage_at_random(path, dice))
     assert node.come_up() and node.neighbour_is_whole()
     said = node.ask(BAD, "SELECT SUM(LENGTH(word)) FROM t IGNORE INDEX (word)")
     print(said)
     if "ERROR" in said and "ENGINE" not in KINDS[kind] and "ERROR 1146" not in said:  # without its definition, a table looks dropped
-        node.await_alarm(f"{BAD} has a damaged", deadline_s=int(os.environ.get('D', 60)))
+        node.await_alarm(f"{BAD} has a damaged")
+    if "ERROR" in said and "ENGINE" in KINDS[kind]:  # the first DROP TABLE can fail
+        node.run(BINARY, "database", "load", BAD, input=node.dump)
     load_and_check(node)
     node.write_then_end("UPDATE t SET word = 'again'")
     assert node.come_up() and node.neighbour_is_whole()

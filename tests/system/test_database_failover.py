@@ -6,7 +6,7 @@ import subprocess
 
 from backup_cluster import A, B, h, pytestmark  # noqa: F401
 from supervised import LIBC, wait_for
-from test_database_damage import ROWS, damage_rows
+from test_database_damage import PAGE, ROWS, damage_rows, overwrite
 
 
 def server_of(h):
@@ -65,3 +65,12 @@ def test_a_site_that_crashes_the_server_is_let_in_by_one_command(h):
     h.run("database", "unlock", B)
     subprocess.run(client("DO 1"), check=True)
     assert "no site's limit" not in h.run("log", "database-limits@db")
+
+
+def test_the_operator_learns_which_shared_file_is_damaged(h):
+    server, shared = server_of(h), h.data / ".database/files/ibdata1"
+    os.kill(server, signal.SIGSTOP)
+    for page in range(5, 13):
+        overwrite(shared, page * PAGE + 512, b"\xa5" * 512)
+    os.kill(server, signal.SIGKILL)
+    wait_for("the reason", lambda: any("ibdata1 is damaged" in h.do(node, "why", code=None).stdout for node in ("data1", "data2")), 300)

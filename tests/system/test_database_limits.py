@@ -199,6 +199,17 @@ def test_a_temporary_table_costs_its_own_site_the_privilege_until_it_is_gone(ser
     assert server.inside(server.place / "files/ibtmp1").stat().st_size <= 16 << 20
 
 
+def test_an_apply_returns_the_privilege_while_the_file_cannot_shrink(server):
+    site, path, create = "temp.example", server.where / "cluster.conf", "CREATE TEMPORARY TABLE t (word MEDIUMBLOB);"
+    with server.running(site, create + "INSERT INTO t VALUES (REPEAT('x', 1 << 20)); DO SLEEP(0.1);" * 300):
+        server.await_alarm(f"{site} went over database-size (16M) with temporary tables")
+    with server.running(GOOD, create + "INSERT INTO t SELECT REPEAT('x', 1 << 20) FROM seq_1_to_30; DO SLEEP(600)"):
+        wait_for("the neighbour's table", lambda: "User sleep" in server.ask(GOOD, "SHOW PROCESSLIST"))
+        path.write_text(path.read_text().replace(f"[share {site}]\n", f"[share {site}]\ndatabase-cpus = 2\n"))
+        server.watcher.send_signal(signal.SIGHUP)
+        wait_for("its privilege", lambda: server.ask(site, create) == "")
+
+
 def test_undo_records_of_other_sites_end_only_the_transaction_that_keeps_them(server):
     """They counted for the small limit of a neighbour that had changed one row."""
     def undo_mib():

@@ -20,6 +20,7 @@
 /* Open folders of one database. */
 struct folders {
 	int live, kept;
+	bool server_runs;
 };
 
 static int open_live(const char *directory, const char *folder)
@@ -68,6 +69,15 @@ static bool is_fulltext(const char *name)
 	return strncmp(name, FULLTEXT, strlen(FULLTEXT)) == 0;
 }
 
+/* DROP TABLE complains too, and a new table may have the name before the message is read. */
+static bool is_new(const struct folders *folders, const char *definition)
+{
+	struct stat st;
+
+	return folders->server_runs && fstatat(folders->live, definition, &st, 0) == 0 &&
+	       labs(time(NULL) - st.st_mtime) < NEW_S;
+}
+
 static int link_file(const struct folders *folders, const char *name)
 {
 	const bool linked = linkat(folders->live, name, folders->kept, name, 0) == 0;
@@ -79,7 +89,9 @@ static int link_definition(void *folders, int fd, const char *name, int depth)
 {
 	(void)fd;
 	(void)depth;
-	return strcmp(name + table_length(name), ".frm") == 0 ? link_file(folders, name) : 0;
+	if (strcmp(name + table_length(name), ".frm") != 0 || is_new(folders, name))
+		return 0;
+	return link_file(folders, name);
 }
 
 /* The definition of the file's table, and its rows if they are in another file. */
@@ -103,23 +115,16 @@ static bool has_links(int folder, const char *name)
 	return fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_nlink > 1;
 }
 
-/* DROP TABLE complains too, and a new table may have the name before the message is read. */
-static bool is_new(int folder, const char *definition)
-{
-	struct stat st;
-
-	return fstatat(folder, definition, &st, 0) == 0 && labs(time(NULL) - st.st_mtime) < NEW_S;
-}
-
 static void keep(const char *directory, const struct table_file *file, bool server_runs)
 {
-	struct folders folders = {.live = open_live(directory, file->folder), .kept = -1};
+	struct folders folders = {
+		.live = open_live(directory, file->folder), .kept = -1, .server_runs = server_runs};
 	char definition[NAME_MAX + 8];
 
 	snprintf(definition, sizeof(definition), "%.*s.frm", table_length(file->name), file->name);
 	const char *known = tree_has(folders.live, file->name) ? file->name : definition;
 	if (tree_has(folders.live, known) && !has_links(folders.live, known) &&
-	    !(server_runs && is_new(folders.live, definition)) &&
+	    !is_new(&folders, definition) &&
 	    ((folders.kept = create_kept(directory, file->folder)) < 0 ||
 	     link_file(&folders, file->name) < 0 || link_table(&folders, file->name) < 0))
 		log_warn("keep the damaged file %s/%s", file->folder, file->name);

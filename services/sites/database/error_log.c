@@ -20,6 +20,7 @@ static const struct {
 	{"Cannot apply log to * of corrupted file *", LOG_DAMAGED},
 	{"Recovery cannot access file *", LOG_DAMAGED},
 	{"Failed to read page *", LOG_DAMAGED},
+	{"File '*' is corrupted*", LOG_DAMAGED},
 	{"Read error 5 of page *", LOG_DAMAGED},
 	{"Space id and page no stored in the page, *", LOG_DAMAGED},
 	{"Incorrect information in file: *", LOG_DAMAGED},
@@ -81,11 +82,12 @@ enum error_log_event error_log_classify(const char *message, struct table_file *
  * The last part of a site's message can look like the line with the id, and follow a line of the
  * report. But the next write is then not the site's, and the server's own id makes it the second.
  */
-static enum error_log_event read_report(struct error_log *log)
+static enum error_log_event read_report(struct error_log *log, size_t bytes)
 {
 	const bool after_id = log->after_id;
 
 	log->after_id =
+		bytes != ERROR_LOG_PART &&
 		sscanf(log->message, " Connection ID (thread ID): %" SCNu64, &log->connection) == 1;
 	log->ids += log->after_id;
 	return after_id && log->ids == 1 && fnmatch("Status: *", log->message, 0) == 0
@@ -101,7 +103,7 @@ enum error_log_event error_log_read(struct error_log *log, const char *written, 
 	log->message[log->used + taken] = '\0';
 	log->used = bytes == ERROR_LOG_PART && !log->crashed ? log->used + taken : 0;
 	if (log->crashed)
-		return read_report(log);
+		return read_report(log, bytes);
 	if (bytes == ERROR_LOG_PART && written[bytes - 1] != '\n')
 		return LOG_OTHER;
 	log->crashed = fnmatch("\\[ERROR] * got signal *", log->message, 0) == 0;
