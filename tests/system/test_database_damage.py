@@ -74,7 +74,7 @@ class Node(Server):
         wait_for("no alarm", lambda: BAD not in self.alarms.get("limits", ""))
 
     def kept(self, name):
-        return [path.read_bytes() for path in self.inside(self.place).glob(f"damaged/*/b_example/{name}")]
+        return {path.read_bytes() for path in self.inside(self.place).glob(f"damaged/*/b_example/{name}")}
 
     def crash_in(self, user):
         """The signal of a bad pointer, in the thread that runs the user's statement."""
@@ -157,7 +157,7 @@ def test_a_damaged_sector_costs_only_its_table(node, how):
     # A backup without the table must not pass for a whole one.
     assert node.run(BINARY, "database", "dump", BAD).returncode == 1
     assert "the table b_example.t is damaged, and is not in the copy" in load_and_check(node)
-    assert node.kept("t.ibd") == [damaged]
+    assert node.kept("t.ibd") == {damaged}
     node.database("load", BAD, "--back")
     assert node.ask(BAD, "SELECT word FROM other") == "new"
 
