@@ -212,8 +212,7 @@ def test_a_shared_file_is_not_forced_past_its_damage(node):
     shared = node.files / "ibdata1"
     good = shared.read_bytes()
     (node.files / "b_example/t.ibd").unlink()  # it hides the other damage until the forced start
-    for page in range(192, len(good) // PAGE):  # the undo records, behind the doublewrite buffer
-        overwrite(shared, page * PAGE + 512, b"\xa5" * 512)
+    overwrite(shared, 9 * PAGE + 512, b"\xa5" * 512)  # an index of the list of tables, without which a forced server starts
     assert not node.come_up()
     assert "ibdata1 is damaged, and all databases need it" in node.log("server")
     shared.write_bytes(good)
