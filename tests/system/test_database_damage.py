@@ -116,7 +116,7 @@ def node_with_a_dump(shared_node):
     assert node.ask(BAD, f"CREATE TABLE t {ROWS.format('')}; CREATE TABLE other SELECT 'old' AS word") == ""
     node.dump = node.database("dump", BAD).stdout
     yield node
-    print("".join(line[:250] + "\n" for line in node.log("server").splitlines() if not re.search("Note|open_files|MAC add|flush-meth|proxies|Version:|recovered pages|Aborted conn", line) and len(line) < 600)[-3000:])
+    print("\n".join(line[:200] for line in node.log("server").splitlines() if "[Note]" not in line)[-5000:])
 
 
 def overwrite(path, offset, data):

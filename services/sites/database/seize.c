@@ -40,11 +40,12 @@
 	"CONCAT('LOCK TABLES `%s`.`', REPLACE(t.name, '`', '``'), '` WRITE'); END FOR; END//\n"
 
 /* It can fail on a damaged table, and has then removed what was in the way of the next one. */
-#define DROP_EACH(query) \
-	"SET foreign_key_checks = 0//\nBEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; " \
+#define DROP_EACH(query)                                                                   \
+	"SET foreign_key_checks = 0//\nBEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR "     \
+	"SQLEXCEPTION BEGIN END; "                                                         \
 	"FOR t IN (" query ") DO EXECUTE IMMEDIATE CONCAT('DROP TABLE IF EXISTS `%s`.`', " \
 	"REPLACE(t.name, '`', '``'), '`'); END FOR; END//\n"
-#define UNOPENED_TABLES \
+#define UNOPENED_TABLES                                                                           \
 	"SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = '%s' AND " \
 	"ENGINE IS NULL AND TABLE_TYPE <> 'VIEW'"
 /* DROP DATABASE fails on the file of a table that has no definition. */
@@ -113,8 +114,10 @@ int seize_prepared(const struct database *database, bool all)
 
 int seize_drop_damaged_definitions(const struct database *database)
 {
-	return (int)client_execute(database->socket,
-		DROP_EACH(UNOPENED_TABLES " AND TABLE_COMMENT LIKE 'Incorrect information in file%%'"),
+	return (int)client_execute(
+		database->socket,
+		DROP_EACH(UNOPENED_TABLES
+			  " AND TABLE_COMMENT LIKE 'Incorrect information in file%%'"),
 		database->name, database->name);
 }
 
@@ -123,8 +126,9 @@ int seize_empty(const struct database *database)
 	const char *name = database->name;
 
 	return (int)client_execute(database->socket,
-		DROP_EACH(UNOPENED_TABLES) DROP_EACH(INNODB_TABLES) "CREATE OR REPLACE DATABASE `%s`//\n",
-		name, name, folder_of_database(name).text, name, name);
+				   DROP_EACH(UNOPENED_TABLES) DROP_EACH(
+					   INNODB_TABLES) "CREATE OR REPLACE DATABASE `%s`//\n",
+				   name, name, folder_of_database(name).text, name, name);
 }
 
 int seize_end(const struct database *database)
