@@ -265,7 +265,7 @@ static bool prove(const char *site, const char *dump, bool force)
 static void save_database(const char *site, bool force)
 {
 	log_info("saving the present database, and trying that copy");
-	const bool saved = site_database_save(site, OLD_DUMP);
+	const bool saved = site_database_save_readable(site, OLD_DUMP);
 
 	if (saved && prove(site, OLD_DUMP, force))
 		return;

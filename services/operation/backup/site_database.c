@@ -66,16 +66,18 @@ static struct database with_name(struct database own, const char *name)
 	return own;
 }
 
-static bool save(struct database database, const char *path)
+typedef int copy_writer(const struct database *database, int fd);
+
+static bool save(struct database database, const char *path, copy_writer *writer)
 {
 	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		log_warn("create %s", path);
-	return fd >= 0 && tree_close(fd, copy_write(&database, fd)) == 0;
+	return fd >= 0 && tree_close(fd, writer(&database, fd)) == 0;
 }
 
-bool site_database_save(const char *site, const char *path)
+static bool save_all(const char *site, const char *path, copy_writer *writer)
 {
 	char name[DATABASE_NAME_BYTES];
 	const struct database own = {.name = name, .socket = CLIENT_SOCKET};
@@ -92,13 +94,23 @@ bool site_database_save(const char *site, const char *path)
 		}
 		task_make(folder, 0700, 0);
 		good = save(with_name(own, list.all[i].in_server),
-			    extra_path(path, list.all[i].name));
+			    extra_path(path, list.all[i].name), writer);
 	}
-	if (good && save(own, path))
+	if (good && save(own, path, writer))
 		return true;
 	task_remove(path);
 	task_remove(folder);
 	return false;
+}
+
+bool site_database_save(const char *site, const char *path)
+{
+	return save_all(site, path, copy_write);
+}
+
+bool site_database_save_readable(const char *site, const char *path)
+{
+	return save_all(site, path, copy_write_readable);
 }
 
 static const struct extra_list *extra_of(const struct database *own)
@@ -207,10 +219,7 @@ static bool replace(const char *site, struct database database, const char *path
 {
 	struct load_file file;
 
-	if (!open_dump(&file, &database, path) ||
-	    client_execute(CLIENT_SOCKET,
-			   "SET foreign_key_checks = 0//\nCREATE OR REPLACE DATABASE `%s`//\n",
-			   database.name) < 0 ||
+	if (!open_dump(&file, &database, path) || seize_empty(&database) < 0 ||
 	    load_file_run(&file, &database, LOAD_SUSPENDED | LOAD_SEIZED | LOAD_QUIET) < 0)
 		fatalx("cannot load the database of %s", site);
 	load_file_close(&file);

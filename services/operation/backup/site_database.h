@@ -18,6 +18,8 @@ const char *site_database_name(const char *site);
 const char *site_database_password(const char *site);
 /* A dump that empties the database first. False after a message; then there is no file. */
 bool site_database_save(const char *site, const char *path);
+/* For the way back from a restore: without damaged tables. */
+bool site_database_save_readable(const char *site, const char *path);
 /* Whether such a dump loads into a scratch database (scratch.h). False after a message. */
 bool site_database_prove(const char *site, const char *path);
 /* The same, even if the disk gets low. */
