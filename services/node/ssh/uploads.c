@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -75,12 +76,12 @@ static bool begin(const struct upload *upload, const struct stat *whole, bool co
 	int to = open(upload->partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	int from = copy && to >= 0 ? open(upload->target, O_RDONLY | O_CLOEXEC) : -1;
 	bool good = to >= 0 && fchmod(to, whole->st_mode & 0777) == 0 && (!copy || from >= 0);
-	while (good && copy && (got = copy_file_range(from, NULL, to, NULL, 1 << 30, 0)) > 0)
+	while (good && copy && (got = sendfile(to, from, NULL, 1 << 30)) > 0)
 		;
 	if (from >= 0)
 		close(from);
-	if (to >= 0)
-		close(to);
+	if (to >= 0 && close(to) < 0) /* NFS may report a full disk only now */
+		good = false;
 	return good && got == 0;
 }
 
