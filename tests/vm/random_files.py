@@ -24,7 +24,8 @@ TOP = small_vm.TOP
 HERE = TOP / "tests/vm"
 DISK_MIB = 128  # the product gives such a disk journals of 8 MiB, and each node a window of 2 MiB
 SECONDS_PER_OPERATION = 5  # only a hang takes so long
-FILESYSTEM_ERROR = re.compile(r"(?m)^.*(?:OCFS2: ERROR|:\d+ ERROR: |JBD2: (?!Ignoring recovery)|Quota error).*$")
+# OCFS2 also logs some right results: EFBIG, ENOSPC, ENOTEMPTY, EOPNOTSUPP and EDQUOT.
+FILESYSTEM_ERROR = re.compile(r"(?m)(?:OCFS2: ERROR|\w+:\d+ ERROR: (?!.* = -(?:27|28|39|95|122)$)|JBD2: (?!Ignoring recovery)|Quota error).*$")
 
 
 def compile_program(program: pathlib.Path, *sources: pathlib.Path) -> pathlib.Path:
@@ -84,7 +85,7 @@ class Machine:
         console = small_vm.lines_until(machine, "ENDED\n", 600 + rounds * operations * SECONDS_PER_OPERATION)
         faults = re.findall(r"(?m)^FAULT.*", console) + sorted(set(FILESYSTEM_ERROR.findall(console)))[:10]
         faults += [fault.report for fault in kernel_faults.faults_in(console) if fault.kind != "stall"]  # a busy host causes stalls
-        faults += self.check() if "ENDED\n" in console else [f"the run has not ended:\n{console[-4000:]}"]
+        faults += self.check() if "ENDED\n" in console else ["the run has not ended:\n" + re.sub(r"(?m)^done .*\n", "", console)[-4000:]]
         counts: collections.Counter[str] = collections.Counter()
         for line in re.findall(r"(?m)^done .*", console):
             counts.update({name: int(number) for name, number in re.findall(r"([a-z-]+)=(\d+)", line)})

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <linux/netlink.h>
 #include <math.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/quota.h>
 #include <sys/wait.h>
@@ -146,30 +147,35 @@ static struct dqblk quota_of(uid_t user)
 	return quota;
 }
 
-static void compare_quota(uid_t user)
+static bool quotas_are_right(bool report)
 {
-	for (int i = 0;; i++) {
-		struct count count = {.user = user};
-		need(count_tree("/data", &count, 1) == 0 && !count.incomplete, "walk");
-		const struct dqblk quota = quota_of(user);
+	struct count counts[USERS] = {0};
+	bool right = true;
+
+	for (uid_t i = 0; i < USERS; i++)
+		counts[i].user = FIRST_USER + i;
+	need(count_tree("/data", counts, USERS) == 0, "walk");
+	for (const struct count *count = counts; count < counts + USERS; count++) {
+		const struct dqblk quota = quota_of(count->user);
 		const long long bytes = (long long)quota.dqb_curspace;
 		const long long files = (long long)quota.dqb_curinodes;
-		if (bytes == llround(count.bytes) && files == llround(count.files))
-			return;
-		if (i == TRIES) {
-			printf("FAULT: the quota of %u has %lld bytes and %lld files; a walk finds "
+		if (bytes == llround(count->bytes) && files == llround(count->files))
+			continue;
+		right = false;
+		if (report)
+			printf("FAULT in the quota of %u: %lld bytes and %lld files; a walk finds "
 			       "%.0f and %.0f\n",
-			       user, bytes, files, count.bytes, count.files);
-			need(false, "quota");
-		}
-		usleep(100000);
+			       count->user, bytes, files, count->bytes, count->files);
 	}
+	return right;
 }
 
 static void compare_quotas(void)
 {
-	for (uid_t user = FIRST_USER; user < FIRST_USER + USERS; user++)
-		compare_quota(user);
+	for (int i = 0; !quotas_are_right(i == TRIES); i++) {
+		need(i < TRIES, "quota");
+		usleep(100000);
+	}
 }
 
 /* Half of the limits are below the usage, which the first deletions lower. */
@@ -222,6 +228,7 @@ static void wait_for_workers(bool keep_full)
 			fill_disk();
 			continue;
 		}
+		errno = ECANCELED;
 		need(status == 0, "a worker");
 		left--;
 	}
