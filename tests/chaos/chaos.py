@@ -1,7 +1,7 @@
 """Faults by a seeded schedule on the six machines, while clients note what they are promised. ./build.sh test chaos
 
     chaos.py [--seed N] [--minutes M] [--only FAMILY[,FAMILY…]] [--fault NAME]… [--list] [--clients N] [--database]
-             [--plain] [--upgrade-from COMMIT] [--directory DIR]
+             [--random-files] [--plain] [--upgrade-from COMMIT] [--directory DIR]
 
 --fault: these, in this order, instead of a schedule of M minutes (with --minutes as well: what of them is begun in that time); --list prints
 their names. Ends with 0 if every promise was kept on both disks, the cluster healed after each fault, the site was served again while a fault lasted
@@ -10,6 +10,7 @@ schedule.
 """
 
 import argparse
+import contextlib
 import itertools
 import math
 import os
@@ -29,6 +30,7 @@ import kernel_faults  # noqa: E402
 import nodes  # noqa: E402
 import upgrade  # noqa: E402
 from consoles import Watch  # noqa: E402
+from random_site import RandomSite  # noqa: E402
 from timeline import SITE, Timeline  # noqa: E402
 
 SHARES = tuple(nodes.SHARES)
@@ -55,6 +57,7 @@ def parse(argv):
     parser.add_argument("--list", action="store_true", help="print the names of all faults")
     parser.add_argument("--clients", type=int, default=CLIENTS, help=f"that many ({CLIENTS})")
     parser.add_argument("--database", action="store_true", help="each site has a database as well, and clients commit rows")
+    parser.add_argument("--random-files", action="store_true", help="the last site does random file operations as well")
     parser.add_argument("--plain", action="store_true", help="as `demo --plain`; also with --upgrade-from")
     parser.add_argument("--upgrade-from", metavar="COMMIT",
                         help="set up by that release; a machine of each role is upgraded before the faults, the others after them")
@@ -71,6 +74,8 @@ def parse(argv):
     unknown = set(options.families) - set(faults.catalogue())
     if unknown:
         parser.error(f"--only: found {', '.join(sorted(unknown))}, expected {', '.join(sorted(faults.catalogue()))}")
+    if options.upgrade_from is not None and options.random_files:
+        parser.error("--random-files: the images of --upgrade-from lack the generator")
     if options.upgrade_from is not None:
         name, options.upgrade_from = options.upgrade_from, upgrade.commit_of(options.upgrade_from)
         if not options.upgrade_from:
@@ -358,6 +363,7 @@ class Chaos:
         words += [f"--only {options.only}"] if options.only and not options.fault else []
         words += [f"--clients {options.clients}"] if options.clients != CLIENTS else []
         words += ["--database"] if options.database else []
+        words += ["--random-files"] if options.random_files else []
         words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else ["--plain"] * options.plain
         return " ".join(words)
 
@@ -380,13 +386,18 @@ class Chaos:
         self.cluster.reset()
         os.makedirs(self.options.directory, exist_ok=True)
         self.cluster.make_site()
+        files = RandomSite(self.cluster, SHARES[-1], self.options.seed) if self.options.random_files else None
         try:
             self.cluster.up(*["--database"] if self.options.database else [])
             self.cluster.wait_home()
             self.rehearse()
-            with Run(self.cluster, self.options.clients, database=self.options.database) as run:
+            with Run(self.cluster, self.options.clients, database=self.options.database) as run, files or contextlib.nullcontext():
                 time.sleep(2)
                 count = self.trouble(run)
+            if files:
+                print(f"chaos: {files.operations} random file operations, {files.interruptions} interruptions", flush=True)
+                for fault in files.faults:
+                    run.complain(fault)
             self.examine(run)
         finally:
             self.cluster.demo("down", code=None)

@@ -19,7 +19,7 @@ import lone  # noqa: E402
 import nodes  # noqa: E402
 
 PARTS = {
-    "story": "the one story of ./build.sh test",
+    "story": "runs in ./build.sh test",
     "cluster": "shares six machines with other tests",
     "scenarios": "has six machines of its own, with the shipped timers",
     "full": "the story of a full, aged cluster",
@@ -73,6 +73,8 @@ def pytest_configure(config):
 
 
 def part_of(item):
+    if item.path.stem == "test_random_files":
+        return "story"
     if item.path.stem in ("test_story", "test_full"):
         return item.path.stem.removeprefix("test_")
     if "cluster" in item.fixturenames:

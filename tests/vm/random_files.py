@@ -24,6 +24,7 @@ TOP = small_vm.TOP
 HERE = TOP / "tests/vm"
 DISK_MIB = 128  # the product gives such a disk journals of 8 MiB, and each node a window of 2 MiB
 SECONDS_PER_OPERATION = 5  # only a hang takes so long
+QUOTA_FILE_SIZE = "[INODE_SPARSE_SIZE] Inode 12 "  # the kernel reserves blocks past the end of the quota file
 # OCFS2 also logs some right results: EFBIG, ENOSPC, ENOTEMPTY, EOPNOTSUPP and EDQUOT.
 FILESYSTEM_ERROR = re.compile(r"(?m)(?:OCFS2: ERROR|\w+:\d+ ERROR: (?!.* = -(?:27|28|39|95|122)$)|JBD2: (?!Ignoring recovery)|Quota error).*$")
 
@@ -74,7 +75,7 @@ class Machine:
 
     def check(self) -> list[str]:
         done = self.tools.run("fsck.ocfs2", "-fn", self.disk)
-        found = re.findall(r"(?m)^\[[A-Z_]+\].*", done.stdout)
+        found = [line for line in re.findall(r"(?m)^\[[A-Z_]+\].*", done.stdout) if not line.startswith(QUOTA_FILE_SIZE)]
         return found + [f"fsck.ocfs2 ends with {done.returncode}: {done.stderr[-300:]}"] * (done.returncode != 0)
 
     def run(self, seed: int, rounds: int, operations: int, verbose: bool = False) -> Result:

@@ -1,11 +1,11 @@
 /*
- * random-files run DIRECTORY MODEL SEED FIRST COUNT [limited] [resent] [verbose]
+ * random-files run DIRECTORY MODEL SEED FIRST COUNT [clear] [limited] [resent] [verbose]
  * random-files compare DIRECTORY MODEL
  * random-files digest DIRECTORY
  *
- * `run` does the operations FIRST to FIRST + COUNT - 1 of the seed. It ends early when the file
- * DIRECTORY.stop exists. With the model "-" several processes can share a directory, and only the
- * errors of a damaged filesystem are faults. Exits with 1 after a line "FAULT ...".
+ * `run` does the operations FIRST to FIRST + COUNT - 1 of the seed. `clear` empties DIRECTORY
+ * before. With the model "-" several processes can share a directory, and only the errors of a
+ * damaged filesystem are faults. Exits with 1 after a line "FAULT ...".
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -21,7 +21,6 @@
 
 #define TRACE_LINES 25
 #define LINE_BYTES  240
-#define STOP_EVERY  16 /* operations */
 
 static struct operation {
 	const char *name;
@@ -140,19 +139,14 @@ static struct operation *choose_operation(void)
 
 static void perform_all(uint64_t first, uint64_t count)
 {
-	char stop[PATH_MAX];
-
-	snprintf(stop, sizeof(stop), "%s.stop", directory);
 	for (number = first; number < first + count; number++) {
-		if (number % STOP_EVERY == 0 && access(stop, F_OK) == 0)
-			break;
 		choose_seed(seed, number);
 		struct operation *operation = choose_operation();
 		operation->done += operation->perform();
 	}
 	close_deleted_files();
 	printf("done operations=%llu over-quota=%u disk-full=%u",
-	       (unsigned long long)(number - first), over_quota, disk_full);
+	       (unsigned long long)count, over_quota, disk_full);
 	for (size_t i = 0; i < COUNT(operations); i++)
 		printf(" %s=%u", operations[i].name, operations[i].done);
 	putchar('\n');
@@ -190,6 +184,9 @@ int main(int argc, char **argv)
 	umask(022);
 	directory = argv[2];
 	run.top.real = open_top(directory);
+	run.top.model = NO_MODEL;
+	if (argc > 7 && has_word(argv + 7, "clear"))
+		remove_tree(".");
 	run.top.model = argc == 3 || strcmp(argv[3], "-") == 0 ? NO_MODEL : open_top(argv[3]);
 	if (argc == 3) {
 		printf("digest %llx\n", (unsigned long long)tree_digest(run.top.real, "."));

@@ -227,7 +227,7 @@ bool do_lock(void)
 	return count > 0;
 }
 
-static bool remove_tree(const char *path)
+bool remove_tree(const char *path)
 {
 	char inner[PATH_MAX];
 	struct dirent **entries;

@@ -78,6 +78,7 @@ bool open_pair(const char *path, int flags, struct pair *file);
 void close_pair(struct pair file);
 bool rename_pair(const char *from, const char *to);
 bool unlink_pair(const char *path);
+bool remove_tree(const char *path);
 /* The operations return whether they had an effect. */
 bool do_mkdir(void), do_rmdir(void), do_unlink(void), do_rename(void), do_link(void);
 bool do_symlink(void), do_chmod(void), do_times(void), do_lock(void), do_remove_tree(void);
