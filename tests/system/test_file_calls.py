@@ -13,8 +13,9 @@ from test_shell import pytestmark, site, ssh, top  # noqa: F401
 CONTENT = os.urandom(5000) + bytes(300_000) + os.urandom(70_001)
 # copy_file_range, fallocate in two modes, FICLONE, fsetxattr and mknod. The shell has the programs of the host here.
 CALLS = r"""perl -e 'open I, "<original"; open O, ">out"; $name = "user.x";
-for $call (sub { syscall 326, fileno I, 0, fileno O, 0, 100, 0 }, sub { syscall 285, fileno O, 0, 0, 100 }, sub { syscall 285, fileno O, 3, 0, 100 },
-           sub { syscall 16, fileno O, 0x40049409, fileno I }, sub { syscall 190, fileno O, $name, $name, 1, 0 }, sub { syscall 133, $name, 010644, 0 })
+for $call (sub { syscall 326, fileno I, 0, fileno O, 0, 100, 0 }, sub { syscall 285, fileno O, 0, 0, 100 },
+           sub { syscall 285, fileno O, 3, 0, 100 }, sub { syscall 16, fileno O, 0x40049409, fileno I },
+           sub { syscall 190, fileno O, $name, $name, 1, 0 }, sub { syscall 133, $name, 010644, 0 })
 { print &$call < 0 ? $! + 0 : "open", " " }'"""
 
 

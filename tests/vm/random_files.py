@@ -1,3 +1,4 @@
+#!/usr/bin/python3
 """Random file operations on one small VM, through NFS and on the data node itself.
 
     random_files.py [--seed N] [--runs N] [--rounds N] [--operations N] [--verbose] [--directory DIR]

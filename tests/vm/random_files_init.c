@@ -184,7 +184,8 @@ static void set_quotas(enum limit limit)
 	for (uid_t user = FIRST_USER; user < FIRST_USER + USERS; user++) {
 		struct dqblk quota = quota_of(user);
 		const uint64_t percent = 70 + (uint64_t)random() % 60;
-		quota.dqb_bhardlimit = limit == BYTES ? quota.dqb_curspace * percent / 102400 + 1 : 0;
+		quota.dqb_bhardlimit =
+			limit == BYTES ? quota.dqb_curspace * percent / 102400 + 1 : 0;
 		quota.dqb_ihardlimit = limit == FILES ? quota.dqb_curinodes * percent / 100 + 1 : 0;
 		quota.dqb_valid = QIF_LIMITS;
 		need(quotactl(QCMD(Q_SETQUOTA, USRQUOTA), DISK, (int)user, (char *)&quota) == 0,
@@ -238,8 +239,16 @@ static void run_round(unsigned long seed, unsigned long round, char *operations,
 {
 	const enum limit limit = round % LIMITS;
 	char own_seed[32], first[32];
-	char *words[] = {"/random-files", "run", NULL, NULL, own_seed, first, operations,
-			 limit == NO_LIMIT ? "" : "limited", word, NULL};
+	char *words[] = {"/random-files",
+			 "run",
+			 NULL,
+			 NULL,
+			 own_seed,
+			 first,
+			 operations,
+			 limit == NO_LIMIT ? "" : "limited",
+			 word,
+			 NULL};
 
 	printf("round %lu\n", round);
 	set_quotas(limit);

@@ -77,8 +77,8 @@ static void invent_bytes(size_t length)
 static ssize_t write_mapped(int fd, const uint8_t *from, size_t length, off_t at)
 {
 	const size_t skip = (size_t)(at % CLUSTER);
-	uint8_t *map = mmap(NULL, skip + length, PROT_READ | PROT_WRITE, MAP_SHARED, fd,
-			    at - (off_t)skip);
+	uint8_t *map =
+		mmap(NULL, skip + length, PROT_READ | PROT_WRITE, MAP_SHARED, fd, at - (off_t)skip);
 	int ends[2];
 
 	if (map == MAP_FAILED || pipe(ends) < 0)
@@ -104,7 +104,8 @@ static ssize_t write_some(int fd, const struct change *change, size_t done)
 	case APPEND:
 		return writev(fd, &rest, 1);
 	case SYNC:
-		return syscall(SYS_pwritev2, fd, &rest, 1, at, 0, at % 2 ? WRITE_SYNC : WRITE_DSYNC);
+		return syscall(SYS_pwritev2, fd, &rest, 1, at, 0,
+			       at % 2 ? WRITE_SYNC : WRITE_DSYNC);
 	case MAPPED:
 		return write_mapped(fd, rest.iov_base, rest.iov_len, at);
 	case SENDFILE:
@@ -115,7 +116,8 @@ static ssize_t write_some(int fd, const struct change *change, size_t done)
 		return copy_file_range(change->source, &source_at, fd, &at, rest.iov_len, 0);
 	case ALLOCATE:
 	case PUNCH:
-		return fallocate(fd, mode, at, (off_t)rest.iov_len) < 0 ? -1 : (ssize_t)rest.iov_len;
+		return fallocate(fd, mode, at, (off_t)rest.iov_len) < 0 ? -1
+									: (ssize_t)rest.iov_len;
 	default:
 		return pwrite(fd, rest.iov_base, rest.iov_len, at);
 	}
@@ -313,8 +315,9 @@ static bool write_copy(struct pair file, enum way way)
 		struct change change = {.way = way, .source = source.real};
 		change.at = !whole ? choose_offset(size) : one_in(2) ? 0 : size;
 		change.source_at = whole ? 0 : choose_offset(size_of(guide(source)));
-		change.length = read_range(guide(source), bytes,
-					   whole ? 32 * CLUSTER : choose_length(), change.source_at);
+		change.length =
+			read_range(guide(source), bytes, whole ? 32 * CLUSTER : choose_length(),
+				   change.source_at);
 		done |= change.length > 0 && apply(file, change);
 	}
 	close_pair(source);

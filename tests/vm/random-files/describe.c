@@ -70,7 +70,7 @@ void join(char path[PATH_MAX], const char *directory, const char *name)
 
 	if (length + 1 + strlen(name) >= PATH_MAX)
 		fault("%s is too deep", shown(directory));
-	memmove(path, directory, length);
+	memmove(path, directory, length + 1);
 	path[length] = '/';
 	strcpy(path + length + 1, name);
 }
@@ -195,7 +195,8 @@ uint64_t tree_digest(int top, const char *path)
 {
 	char text[TEXT_BYTES], inner[PATH_MAX];
 	struct dirent **entries = NULL;
-	const int count = describe(top, path, false, text) ? list_directory(top, path, &entries) : 0;
+	const int count =
+		describe(top, path, false, text) ? list_directory(top, path, &entries) : 0;
 	uint64_t digest = mix_text(mix_text(0, path), text);
 
 	for (int i = 0; i < count; i++) {

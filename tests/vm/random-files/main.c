@@ -145,8 +145,8 @@ static void perform_all(uint64_t first, uint64_t count)
 		operation->done += operation->perform();
 	}
 	close_deleted_files();
-	printf("done operations=%llu over-quota=%u disk-full=%u",
-	       (unsigned long long)count, over_quota, disk_full);
+	printf("done operations=%llu over-quota=%u disk-full=%u", (unsigned long long)count,
+	       over_quota, disk_full);
 	for (size_t i = 0; i < COUNT(operations); i++)
 		printf(" %s=%u", operations[i].name, operations[i].done);
 	putchar('\n');
@@ -176,7 +176,8 @@ int main(int argc, char **argv)
 	if (!(strcmp(verb, "run") == 0 && argc >= 7) &&
 	    !(strcmp(verb, "compare") == 0 && argc == 4) &&
 	    !(strcmp(verb, "digest") == 0 && argc == 3)) {
-		fputs("random-files: expected run, compare or digest, and their arguments\n", stderr);
+		fputs("random-files: expected run, compare or digest, and their arguments\n",
+		      stderr);
 		return 2;
 	}
 	/* One write, so that the reports of several processes do not mix. */
