@@ -109,6 +109,13 @@ bool unlink_pair(const char *path)
 	return on_both((struct request){UNLINK, path, NULL, 0});
 }
 
+static mode_t mode_of(const char *path)
+{
+	struct stat st;
+
+	return fstatat(guide(run.top), path, &st, AT_SYMLINK_NOFOLLOW) == 0 ? st.st_mode : 0;
+}
+
 bool do_mkdir(void)
 {
 	char path[PATH_MAX];
@@ -152,6 +159,8 @@ bool do_link(void)
 
 	choose_existing(from, one_in(4) ? DT_UNKNOWN : DT_REG);
 	choose_name(to);
+	if (S_ISDIR(mode_of(from)) && mode_of(to))
+		return false; /* two errors are right */
 	return on_both((struct request){LINK, to, from, 0});
 }
 
@@ -164,13 +173,6 @@ bool do_symlink(void)
 	memset(target, 'k' + (int)below(10), length < PATH_MAX ? length : PATH_MAX - 1);
 	choose_name(path);
 	return on_both((struct request){SYMLINK, path, target, 0});
-}
-
-static mode_t mode_of(const char *path)
-{
-	struct stat st;
-
-	return fstatat(guide(run.top), path, &st, AT_SYMLINK_NOFOLLOW) == 0 ? st.st_mode : 0;
 }
 
 /* Any mode, and then one with which the owner can go on. */
