@@ -1,4 +1,6 @@
-"""What the quota refuses must leave no trace. Each of these did, with the stock module."""
+"""What the quota or a full disk refuses must leave no trace. Each of these did, with the stock module."""
+
+import re
 
 import pytest
 
@@ -25,3 +27,9 @@ def test_a_refused_direct_write_does_not_pin_its_file(parts, tmp_path, stock):
 def test_a_refused_direct_write_leaves_no_data_past_the_end(parts, tmp_path, stock):
     """They appeared when the file was extended."""
     assert f"tail {ord('x') if stock else 0}\n" in story(parts, tmp_path, stock, "direct")
+
+
+def test_a_directory_that_cannot_grow_on_a_full_disk_is_not_charged(parts, tmp_path, stock):
+    """Each attempt added to the usage. Only the directory `first` has clusters."""
+    first, usage = map(int, re.findall(r"(?m)^(?:first|directory) (\d+)", story(parts, tmp_path, stock, "directory")))
+    assert (usage > first) == stock and usage >= first
