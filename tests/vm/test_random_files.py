@@ -5,7 +5,7 @@ This is a short run of the generator. random-files/README.md tells how to run it
 
 from random_files import Machine
 
-SEED, ROUNDS, OPERATIONS = 1, 8, 80
+SEED, ROUNDS, OPERATIONS = 11, 8, 80  # this seed has every kind of operation in its first round, where nothing is refused
 
 
 def test_random_operations_agree_with_the_model_and_leave_a_sound_filesystem(tmp_path, measured):

@@ -51,8 +51,8 @@ static struct operation {
 	{"times", do_times, 8, 0},
 	{"lock", do_lock, 8, 0},
 	{"remove-tree", do_remove_tree, 3, 0},
-	{"grow-directory", do_grow_directory, 2, 0},
-	{"shrink-directory", do_shrink_directory, 2, 0},
+	{"grow-directory", do_grow_directory, 3, 0},
+	{"shrink-directory", do_shrink_directory, 3, 0},
 	{"compare", do_compare, 12, 0},
 };
 

@@ -280,15 +280,17 @@ bool do_grow_directory(void)
 
 bool do_shrink_directory(void)
 {
-	const uint64_t first = below(LARGE_ENTRIES), count = 1 + below(2 * LARGE_STEP);
+	struct dirent **entries;
+	const int count = list_directory(guide(run.top), LARGE, &entries);
+	const int first = count > 0 ? (int)below((uint64_t)count) : 0;
 	char path[PATH_MAX];
 	bool shrunk = false;
 
-	for (uint64_t i = first; i < first + count; i++) {
-		name_in_large(path, i);
-		if (mode_of(path))
-			shrunk |= S_ISDIR(mode_of(path)) ? remove_tree(path) : unlink_pair(path);
+	for (int i = first; i < count && i < first + LARGE_STEP; i++) {
+		join(path, LARGE, entries[i]->d_name);
+		shrunk |= entries[i]->d_type == DT_DIR ? remove_tree(path) : unlink_pair(path);
 	}
+	free_list(entries, count);
 	return shrunk;
 }
 
