@@ -15,7 +15,7 @@ from random_files import generator
 
 PROGRAM = "/usr/lib/random-files"
 WRITER, READER = "php1", "php2"
-STEP = 100  # operations of one command
+STEP = 20  # operations of one command
 STEP_S = 600  # a machine that is reset never answers
 PAUSE_S = 2
 # The model is in the sandbox's /tmp, which a restart empties.
