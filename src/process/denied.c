@@ -21,6 +21,7 @@
 
 #include "src/base/small_file.h"
 #include "src/kernel/bpf.h"
+#include "src/kernel/bpf_insn.h"
 #include "src/process/seccomp_names.h"
 #include "src/config/config.h"
 
@@ -70,23 +71,11 @@ struct count {
 	uint64_t seen[8];	       /* a bit for each call whose refusal was told */
 };
 
-/* To initialize with: BPF_INSN() would be built at run time. */
-#define INSN(operation, to, from, offset, immediate)             \
-	{                                                        \
-		(operation), (to), (from), (offset), (immediate) \
-	}
 #define OUT			 0x7fff /* as an offset: to the end */
-#define LOAD(size, to, from, at) INSN(BPF_LDX | BPF_MEM | (size), to, from, at, 0)
-#define STORE(to, at, from)	 INSN(BPF_STX | BPF_MEM | BPF_DW, to, from, at, 0)
-#define MOVE(to, from)		 INSN(BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0)
-#define SET(to, value)		 INSN(BPF_ALU64 | BPF_MOV | BPF_K, to, 0, 0, value)
 #define SET32(to, value)	 INSN(BPF_ALU | BPF_MOV | BPF_K, to, 0, 0, value)
-#define ADD(to, value)		 INSN(BPF_ALU64 | BPF_ADD | BPF_K, to, 0, 0, value)
-#define CALL(function)		 INSN(BPF_JMP | BPF_CALL, 0, 0, 0, function)
 #define OUT_UNLESS(reg, value)	 INSN(BPF_JMP32 | BPF_JNE | BPF_K, reg, 0, OUT, value)
 #define OUT_IF_NULL(reg)	 INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, OUT, 0)
 #define OR(to, from)		 INSN(BPF_ALU64 | BPF_OR | BPF_X, to, from, 0, 0)
-#define AND(to, value)		 INSN(BPF_ALU64 | BPF_AND | BPF_K, to, 0, 0, value)
 #define SHIFT(way, to, value)	 INSN(BPF_ALU64 | (way) | BPF_K, to, 0, 0, value)
 #define SKIP_IF(reg, value, n)	 INSN(BPF_JMP32 | BPF_JEQ | BPF_K, reg, 0, n, value)
 #define SKIP_IF_ZERO(reg, n)	 INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, n, 0)
@@ -96,8 +85,6 @@ struct count {
 	{                                                             \
 		0                                                     \
 	}
-#define STACK		 BPF_REG_10
-#define TO_STACK(to, at) MOVE(to, STACK), ADD(to, at)
 /* To register 6: what is counted for this cgroup. Out if it is none of ours. */
 #define FIND_COUNT                                                             \
 	CALL(BPF_FUNC_get_current_cgroup_id), STORE(STACK, CGROUP, 0), MAP(1), \

@@ -8,8 +8,10 @@
 #include "services/php/php-cgi/workers.h"
 #include "src/cli/verbs.h"
 
-static const struct php_site defaults = {
-	.memory_bytes = PAGE_MEMORY_DEFAULT, .processes = 512, .upload_bytes = 64 << 20};
+static const struct php_site defaults = {.memory_bytes = PAGE_MEMORY_DEFAULT,
+					 .processes = 512,
+					 .sockets = 2048,
+					 .upload_bytes = 64 << 20};
 
 static const struct verb verbs[] = {
 	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "send a request directly to a php node",

@@ -22,6 +22,8 @@ struct php_site {
 	uint64_t total_memory_bytes; /* of all its processes on a node; 0: as suits the machine */
 	uint32_t cpu_percent;	     /* of one processor on each node; 0: no limit */
 	uint32_t processes;	     /* of its pages on a node, and as many of its tasks */
+	uint32_t open_files;	     /* on each node; 0: as suits the machine */
+	uint32_t sockets;	     /* on each node */
 	uint64_t upload_bytes;	     /* of the largest file that a client may send */
 	struct words ini;	     /* NAME=VALUE, as in php.ini */
 	int *ini_line;		     /* of each, in cluster.conf */

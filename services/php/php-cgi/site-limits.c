@@ -1,6 +1,6 @@
 /*
- * Raises an alarm that names each site at one of its limits on this node. Kills the largest
- * service of a site that is stuck at its memory limit.
+ * Raises an alarm that names each site at one of its limits on this node. Sets the limits that
+ * cgroups lack (handles.h). Kills a site that is stuck at its memory limit, or has too many locks.
  *
  *   supervisor worker site-limits
  *
@@ -15,11 +15,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/capability.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "services/php/php-cgi/feature.h"
+#include "services/php/php-cgi/handles.h"
+#include "services/php/php-cgi/mount_usage.h"
 #include "services/php/php-cgi/usage.h"
+#include "services/php/php-cgi/workers.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
@@ -33,10 +40,21 @@
 #define SITES_MAX      (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
 #define FULL_WITH_LESS 10				      /* a tenth is free */
 
+#define INCOMPLETE \
+	"site-limit: this kernel does not count the sites' files and sockets (log site-limits)"
+
+struct node {
+	struct worker_context context;
+	struct handles handles;
+	DIR *tree;	 /* the cgroup of all services */
+	int new_cgroups; /* inotify(7) of it */
+	int reload_signal;
+};
+
 struct site {
 	char name[SERVICE_NAME_BYTES];
 	struct usage usage;
-	uint64_t file_bytes;
+	struct handle_limits limits;
 };
 
 /* The service of a site that has the most memory. */
@@ -48,6 +66,8 @@ struct largest {
 struct sites {
 	size_t count;
 	struct site site[SITES_MAX];
+	struct mount_usage mount[SITES_MAX];
+	uint64_t cgroup[SITES_MAX];
 };
 
 /* The number after `label` in a file of a cgroup; "": the first one. 0 for "max" and no file. */
@@ -87,6 +107,11 @@ static void read_service(int service, struct usage_sample *sample)
 		sample->tmp_bytes = tmp_bytes;
 }
 
+static DIR *open_directory(int directory)
+{
+	return fdopendir(openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+}
+
 static struct usage_sample read_slice(int slice, struct largest *largest)
 {
 	struct usage_sample sample = {
@@ -104,7 +129,7 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),
 	};
-	DIR *services = fdopendir(openat(slice, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	DIR *services = open_directory(slice);
 
 	if (!services)
 		return sample; /* the site was removed just now */
@@ -128,122 +153,261 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 }
 
 /* All its processes: that also frees its /tmp and its opcode cache. The supervisor restarts it. */
-static void kill_service(int slice, const char *name)
+static void kill_service(int slice, const char *name, const char *reason)
 {
 	const int service = openat(slice, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (service < 0)
 		return; /* it has ended */
 	if (cgroup_signal(service, SIGKILL) > 0)
-		log_warnx("%s: killed: its site was stuck for %d s (key total-memory)", name,
-			  USAGE_STALL_MS / 1000);
+		log_warnx("%s: killed: %s", name, reason);
 	close(service);
 }
 
-static const struct site *find_site(const struct sites *sites, const char *name)
+static void kill_all_services(int slice, const char *reason)
+{
+	DIR *services = open_directory(slice);
+
+	if (!services)
+		return; /* the site was removed just now */
+	for (const struct dirent *entry; (entry = readdir(services));)
+		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
+			kill_service(slice, entry->d_name, reason);
+	closedir(services);
+}
+
+static void enforce(int slice, const struct usage *usage, const struct largest *largest)
+{
+	char reason[80];
+
+	snprintf(reason, sizeof(reason), "its site was stuck for %d s (key total-memory)",
+		 USAGE_STALL_MS / 1000);
+	if (usage_is_stuck(usage))
+		kill_service(slice, largest->name, reason);
+	if (usage_has_too_many_locks(usage))
+		kill_all_services(slice, "its site held too many file locks (key open-files)");
+}
+
+static unsigned processors(void)
+{
+	const long count = sysconf(_SC_NPROCESSORS_ONLN);
+
+	return count > 0 ? (unsigned)count : 1;
+}
+
+/* All zero for a slice that is not a site's. */
+static struct handle_limits limit_slice(const struct node *node, const char *name, uint64_t cgroup)
+{
+	const struct cluster_share *site = cluster_find_share(node->context.cluster, name);
+	struct handle_limits limits = {0};
+	struct sysinfo machine = {0};
+
+	if (!site)
+		return limits;
+	const struct php_site *php = php_site(site);
+	sysinfo(&machine);
+	limits.most[HANDLE_FILE] =
+		php->open_files ? php->open_files
+				: workers_open_files((uint64_t)machine.totalram * machine.mem_unit,
+						     processors(), php->workers);
+	limits.most[HANDLE_SOCKET] = php->sockets;
+	handles_limit(&node->handles, cgroup, limits);
+	return limits;
+}
+
+/* NULL: that cgroup is no slice. */
+static const char *slice_name(const char *cgroup)
+{
+	const size_t prefix = strlen(CGROUP_SLICE);
+
+	return strncmp(cgroup, CGROUP_SLICE, prefix) == 0 ? cgroup + prefix : NULL;
+}
+
+/* A site that wakes has a new slice, and must not run without limits until the next reading. */
+static void limit_new_slices(const struct node *node)
+{
+	_Alignas(struct inotify_event) char events[4096];
+	const ssize_t bytes = read(node->new_cgroups, events, sizeof(events));
+	struct stat slice;
+
+	for (ssize_t at = 0; at < bytes;) {
+		const struct inotify_event *event = (const void *)(events + at);
+		at += (ssize_t)(sizeof(*event) + event->len);
+		if (event->len && slice_name(event->name) &&
+		    fstatat(dirfd(node->tree), event->name, &slice, 0) == 0)
+			limit_slice(node, slice_name(event->name), slice.st_ino);
+	}
+}
+
+/* Finds the slices, and sets their limits. */
+static void list_sites(const struct node *node, struct sites *now)
+{
+	now->count = 0;
+	rewinddir(node->tree);
+	for (const struct dirent *entry; now->count < SITES_MAX && (entry = readdir(node->tree));) {
+		if (!slice_name(entry->d_name))
+			continue;
+		const size_t i = now->count++;
+		struct site *site = &now->site[i];
+		snprintf(site->name, sizeof(site->name), "%.*s", SERVICE_NAME_BYTES - 1,
+			 slice_name(entry->d_name));
+		site->limits = limit_slice(node, site->name, entry->d_ino);
+		now->cgroup[i] = entry->d_ino;
+		now->mount[i] = (struct mount_usage){.site = site->name,
+						     .locks_max = site->limits.most[HANDLE_FILE]};
+	}
+	handles_keep(&node->handles, now->cgroup, now->count);
+}
+
+static void read_mounts(struct sites *now)
+{
+	static const struct {
+		const char *path;
+		void (*read)(FILE *table, struct mount_usage *usage, size_t count);
+	} tables[] = {
+		{"/proc/self/mountinfo", mount_usage_read_devices},
+		{"/proc/locks", mount_usage_read_locks},
+		{"/proc/self/mountstats", mount_usage_read_requests},
+	};
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(*tables); i++) {
+		FILE *table = fopen(tables[i].path, "re");
+		if (!table)
+			fatal("open %s", tables[i].path);
+		tables[i].read(table, now->mount, now->count);
+		fclose(table);
+	}
+}
+
+/* Its index in `sites`, or -1. */
+static ssize_t find_site(const struct sites *sites, const char *name)
 {
 	for (size_t i = 0; sites && i < sites->count; i++)
 		if (strcmp(sites->site[i].name, name) == 0)
-			return &sites->site[i];
-	return NULL;
+			return (ssize_t)i;
+	return -1;
 }
 
-static struct usage usage_of(const struct sites *sites, const char *name)
+static void read_site(const struct node *node, const struct sites *before, struct sites *now,
+		      size_t i, FILE *metrics)
 {
-	const struct site *site = find_site(sites, name);
+	struct site *site = &now->site[i];
+	const struct mount_usage *mount = &now->mount[i];
+	const ssize_t old = find_site(before, site->name);
+	struct largest largest = {0};
+	char name[CGROUP_NAME_BYTES];
 
-	return site ? site->usage : (struct usage){0};
-}
-
-/* What each site has read from its file server and written to it. */
-static void read_file_traffic(const struct sites *before, struct sites *now)
-{
-	FILE *mounts = fopen("/proc/self/mountstats", "re");
-	char line[1024], name[NAME_BYTES] = "";
-
-	while (mounts && fgets(line, sizeof(line), mounts)) {
-		char read[24], written[24];
-		if (line[0] == 'd' && sscanf(line, "device %*s mounted on /srv/%31s", name) != 1)
-			name[0] = '\0';
-		if (strncmp(line, "\tbytes:", 7) != 0 ||
-		    sscanf(line + 7, "%*s %*s %*s %*s %23s %23s", read, written) != 2)
-			continue;
-		const struct site *site = find_site(now, name), *old = find_site(before, name);
-		const uint64_t bytes = strtoull(read, NULL, 10) + strtoull(written, NULL, 10);
-		if (site)
-			now->site[site - now->site].file_bytes = bytes;
-		if (site && old && bytes >= old->file_bytes)
-			metrics_put_site("file_bytes_per_second", name,
-					 (bytes - old->file_bytes) * 1000 / INTERVAL_MS);
-	}
-	if (mounts)
-		fclose(mounts);
+	site->usage = old < 0 ? (struct usage){0} : before->site[old].usage;
+	snprintf(name, sizeof(name), CGROUP_SLICE "%s", site->name);
+	const int slice = openat(dirfd(node->tree), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (slice < 0)
+		return; /* the site was removed just now */
+	struct usage_sample sample = read_slice(slice, &largest);
+	sample.handles_max = site->limits;
+	sample.handles = handles_read(&node->handles, now->cgroup[i]);
+	sample.locks = mount->locks;
+	sample.waited_ms = mount->waited_ms;
+	if (!before) /* what happened before this process started may be days old */
+		site->usage.last = sample;
+	metrics_put_site("cpu_percent", site->name, usage_cpu_pct(&site->usage.last, &sample));
+	usage_update(&site->usage, &sample, processors());
+	enforce(slice, &site->usage, &largest);
+	metrics_put_site("memory_bytes", site->name, read_number(slice, "memory.current", ""));
+	metrics_put_site("memory_limit_bytes", site->name, sample.memory_max_bytes);
+	fprintf(metrics, "supervisor_site_cpu_seconds_total{site=\"%s\"} %.3f\n", site->name,
+		(double)sample.cpu_us / 1e6);
+	if (old >= 0 && mount->device && mount->bytes >= before->mount[old].bytes)
+		metrics_put_site("file_bytes_per_second", site->name,
+				 (mount->bytes - before->mount[old].bytes) * 1000 / INTERVAL_MS);
+	close(slice);
 }
 
 /* `before`: NULL the first time. */
-static void read_sites(DIR *tree, const struct sites *before, struct sites *now)
+static void read_sites(const struct node *node, const struct sites *before, struct sites *now)
 {
-	const long processors = sysconf(_SC_NPROCESSORS_ONLN);
-	const size_t prefix = strlen(CGROUP_SLICE);
-
 	FILE *metrics = metrics_begin();
-	now->count = 0;
-	rewinddir(tree);
-	for (const struct dirent *entry; now->count < SITES_MAX && (entry = readdir(tree));) {
-		if (strncmp(entry->d_name, CGROUP_SLICE, prefix) != 0)
-			continue;
-		const int slice =
-			openat(dirfd(tree), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		if (slice < 0)
-			continue; /* the site was removed just now */
-		struct largest largest = {0};
-		const struct usage_sample sample = read_slice(slice, &largest);
-		struct site *site = &now->site[now->count++];
-		snprintf(site->name, sizeof(site->name), "%.*s", SERVICE_NAME_BYTES - 1,
-			 entry->d_name + prefix);
-		/* What happened before this process started may be days old. */
-		site->usage =
-			before ? usage_of(before, site->name) : (struct usage){.last = sample};
-		metrics_put_site("cpu_percent", site->name,
-				 usage_cpu_pct(&site->usage.last, &sample));
-		usage_update(&site->usage, &sample, processors > 0 ? (unsigned)processors : 1);
-		if (usage_is_stuck(&site->usage))
-			kill_service(slice, largest.name);
-		metrics_put_site("memory_bytes", site->name,
-				 read_number(slice, "memory.current", ""));
-		metrics_put_site("memory_limit_bytes", site->name, sample.memory_max_bytes);
-		fprintf(metrics, "supervisor_site_cpu_seconds_total{site=\"%s\"} %.3f\n",
-			site->name, (double)sample.cpu_us / 1e6);
-		close(slice);
-	}
-	read_file_traffic(before, now);
+
+	list_sites(node, now);
+	read_mounts(now);
+	for (size_t i = 0; i < now->count; i++)
+		read_site(node, before, now, i, metrics);
 	metrics_publish();
+}
+
+/* With these two, this process could read all of the kernel's memory. */
+static void drop_bpf_capabilities(void)
+{
+	static const cap_value_t dropped[] = {CAP_BPF, CAP_PERFMON};
+	cap_t capabilities = cap_get_proc();
+
+	if (!capabilities || cap_set_flag(capabilities, CAP_EFFECTIVE, 2, dropped, CAP_CLEAR) < 0 ||
+	    cap_set_flag(capabilities, CAP_PERMITTED, 2, dropped, CAP_CLEAR) < 0 ||
+	    cap_set_proc(capabilities) < 0)
+		fatal("drop capabilities");
+	cap_free(capabilities);
+}
+
+static void open_tree(struct node *node)
+{
+	const int tree = cgroup_open_parent();
+	char path[32];
+
+	node->tree = tree < 0 ? NULL : fdopendir(tree);
+	if (!node->tree)
+		fatal("open the cgroup of all services");
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", tree);
+	node->new_cgroups = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (node->new_cgroups < 0 || inotify_add_watch(node->new_cgroups, path, IN_CREATE) < 0)
+		fatal("watch the cgroup of all services");
+}
+
+static void wait_for_next_reading(struct node *node)
+{
+	static struct sites listed;
+	const uint64_t end_ms = loop_now_ms() + INTERVAL_MS;
+	struct pollfd wait[] = {{.fd = node->new_cgroups, .events = POLLIN},
+				{.fd = node->reload_signal, .events = POLLIN}};
+
+	for (uint64_t now_ms; (now_ms = loop_now_ms()) < end_ms;) {
+		poll(wait, 2, (int)(end_ms - now_ms));
+		if (worker_pause(&node->context, node->reload_signal, 0))
+			list_sites(node, &listed);
+		limit_new_slices(node);
+	}
 }
 
 int site_limits_worker(int argc, char **argv)
 {
-	static struct sites before, now;
+	static struct sites readings[2];
 	/* One byte more than an alarm holds, so that worker_alarm() marks a cut. */
 	static char raised[ALARM_BYTES + 1], alarm[ALARM_BYTES + 1];
+	struct sites *before = &readings[0], *now = &readings[1];
+	struct node node = {.handles = HANDLES_NONE, .reload_signal = worker_reload_signal()};
 
 	(void)argv;
 	if (argc != 1) {
 		log_warnx("expected no arguments");
 		return 2;
 	}
-	const int fd = cgroup_open_parent();
-	DIR *tree = fd < 0 ? NULL : fdopendir(fd);
-	if (!tree)
-		fatal("open the cgroup of all services");
-	for (read_sites(tree, NULL, &now);; poll(NULL, 0, INTERVAL_MS)) {
-		before.count = now.count;
-		memcpy(before.site, now.site, now.count * sizeof(*now.site));
-		read_sites(tree, &before, &now);
-		alarm[0] = '\0';
-		for (size_t i = 0; i < now.count; i++)
-			usage_describe(&now.site[i].usage, now.site[i].name, alarm, sizeof(alarm));
+	/* Its hooks are for the whole kernel. A machine without NFS is no php node, but a test's. */
+	const bool complete = access("/sys/module/nfsv4", F_OK) < 0 ||
+			      handles_load(&node.handles, 2 * SITES_MAX) == 0;
+	drop_bpf_capabilities();
+	worker_load(&node.context);
+	open_tree(&node);
+	read_sites(&node, NULL, before);
+	worker_ready();
+	for (;; wait_for_next_reading(&node)) {
+		read_sites(&node, before, now);
+		snprintf(alarm, sizeof(alarm), "%s", complete ? "" : INCOMPLETE);
+		for (size_t i = 0; i < now->count; i++)
+			usage_describe(&now->site[i].usage, now->site[i].name, alarm,
+				       sizeof(alarm));
 		if (strcmp(alarm, raised) != 0)
 			worker_alarm(alarm, false);
 		memcpy(raised, alarm, sizeof(raised));
+		struct sites *const next = before;
+		before = now;
+		now = next;
 	}
 }

@@ -42,6 +42,35 @@ bool usage_is_stuck(const struct usage *usage)
 	return usage->stalled_ms >= USAGE_STALL_MS;
 }
 
+bool usage_has_too_many_locks(const struct usage *usage)
+{
+	const uint64_t most = usage->last.handles_max.most[HANDLE_FILE];
+
+	return most > 0 && usage->last.locks > most;
+}
+
+static bool has_many_requests(const struct usage_sample *before, const struct usage_sample *now)
+{
+	return before->at_ms != 0 &&
+	       now->waited_ms >= before->waited_ms + USAGE_REQUESTS * (now->at_ms - before->at_ms);
+}
+
+static void update_handles(struct usage *usage, const struct usage_sample *now)
+{
+	const struct usage_sample *before = &usage->last;
+
+	if (now->handles_max.most[HANDLE_FILE] != before->handles_max.most[HANDLE_FILE])
+		usage->locks_until_ms = 0;
+	for (int kind = 0; kind < HANDLE_KINDS; kind++) {
+		if (now->handles_max.most[kind] != before->handles_max.most[kind])
+			usage->handles_until_ms[kind] = 0;
+		if (has_grown(before->handles.refused[kind], now->handles.refused[kind]))
+			usage->handles_until_ms[kind] = now->at_ms + USAGE_ALARM_MS;
+	}
+	if (has_grown(before->handles.lost_locks, now->handles.lost_locks))
+		usage->lost_locks_until_ms = now->at_ms + USAGE_ALARM_MS;
+}
+
 static bool is_busy(const struct usage_sample *before, const struct usage_sample *now,
 		    unsigned processors)
 {
@@ -81,7 +110,13 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 		usage->processes_until_ms = now->at_ms + USAGE_ALARM_MS;
 	usage->busy_ms =
 		is_busy(before, now, processors) ? usage->busy_ms + now->at_ms - before->at_ms : 0;
+	usage->many_requests_ms = has_many_requests(before, now)
+					  ? usage->many_requests_ms + now->at_ms - before->at_ms
+					  : 0;
+	update_handles(usage, now);
 	usage->last = *now;
+	if (usage_has_too_many_locks(usage))
+		usage->locks_until_ms = now->at_ms + USAGE_ALARM_MS;
 }
 
 static void __attribute__((format(printf, 3, 4)))
@@ -112,6 +147,24 @@ void usage_describe(const struct usage *usage, const char *site, char *text, siz
 	if (now->at_ms < usage->processes_until_ms)
 		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " processes (key processes)",
 			   site, now->processes_max);
+	if (now->at_ms < usage->handles_until_ms[HANDLE_FILE])
+		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " open files (key open-files)",
+			   site, now->handles_max.most[HANDLE_FILE]);
+	if (now->at_ms < usage->handles_until_ms[HANDLE_SOCKET])
+		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " sockets (key sockets)", site,
+			   now->handles_max.most[HANDLE_SOCKET]);
+	if (now->at_ms < usage->locks_until_ms)
+		add_phrase(text, bytes,
+			   "%s was killed for more than %" PRIu64 " file locks (key open-files)",
+			   site, now->handles_max.most[HANDLE_FILE]);
+	if (now->at_ms < usage->lost_locks_until_ms)
+		add_phrase(text, bytes, "%s lost file locks: its file server had forgotten them",
+			   site);
+	if (usage->many_requests_ms >= USAGE_BUSY_MS)
+		add_phrase(
+			text, bytes,
+			"%s keeps %d or more requests at its file server (keys workers, processes)",
+			site, USAGE_REQUESTS);
 	if (usage->busy_ms >= USAGE_BUSY_MS && now->cpu_max_pct)
 		add_phrase(text, bytes, "%s uses all its %u%% of a processor (key cpu)", site,
 			   now->cpu_max_pct);

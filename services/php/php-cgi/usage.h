@@ -6,9 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "services/php/php-cgi/handles.h"
+
 #define USAGE_ALARM_MS 600000 /* an alarm lasts so long after the last error of the site */
 #define USAGE_BUSY_MS  30000  /* a site that computes for less time raises no alarm */
 #define USAGE_STALL_MS 10000  /* a site that only reloads its code for so long is out of memory */
+#define USAGE_REQUESTS 16     /* at once. A file server gives a node about 30 slots */
 
 /* One reading. A limit of 0 is none. Counts are totals, and start again with a new cgroup. */
 struct usage_sample {
@@ -23,14 +26,20 @@ struct usage_sample {
 	uint64_t tmp_bytes;	  /* size of a /tmp that is full; 0: none is */
 	uint64_t cpu_us, user_us; /* counts; the second is the part outside the kernel */
 	unsigned cpu_max_pct;	  /* of one processor */
+	struct handle_limits handles_max;
+	struct handle_counts handles;
+	uint64_t locks;	    /* on its files. Their limit is that of the open files */
+	uint64_t waited_ms; /* count: the time of all its requests to the file server */
 };
 
 /* The history of one site. All zero: it is new. */
 struct usage {
 	struct usage_sample last;
 	uint64_t memory_until_ms, processes_until_ms; /* the alarm lasts until then */
-	uint64_t busy_ms;			      /* at its processor limit for so long */
-	uint64_t stalled_ms;			      /* only reloading its code for so long */
+	uint64_t handles_until_ms[HANDLE_KINDS], locks_until_ms, lost_locks_until_ms;
+	uint64_t many_requests_ms; /* USAGE_REQUESTS or more for so long */
+	uint64_t busy_ms;	   /* at its processor limit for so long */
+	uint64_t stalled_ms;	   /* only reloading its code for so long */
 };
 
 /* Of one processor, between two readings. */
@@ -41,6 +50,11 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
  * left to drop. Before that, a site can spend minutes dropping PHP's code and reading it again.
  */
 bool usage_is_stuck(const struct usage *usage);
+/*
+ * Whether all its services must be killed now. The kernel has no limit for byte-range locks, and
+ * after a move of the file server all sites wait until each one is reclaimed.
+ */
+bool usage_has_too_many_locks(const struct usage *usage);
 /* Appends to `text` one phrase for each limit that the site is at, with the key that changes it. */
 void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes);
 

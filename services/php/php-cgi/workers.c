@@ -9,6 +9,8 @@
 #define STANDING_BYTES (16 * MIB)   /* its idle workers, and a small application */
 #define AWAKE_BYTES    (32 * MIB)
 #define ONE_AWAKE_IN   50
+#define FILES_MIN      256
+#define WORKER_FILES   8 /* its script, a session, logs, an upload, and the three of SQLite */
 
 static uint64_t larger(uint64_t a, uint64_t b)
 {
@@ -27,6 +29,13 @@ uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites)
 		smaller(fit, smaller((uint64_t)processors * WORKERS_PER_PROCESSOR, WORKERS_MAX));
 
 	return wanted < WORKERS_MIN ? WORKERS_MIN : (uint32_t)wanted;
+}
+
+uint32_t workers_open_files(uint64_t memory_bytes, unsigned processors, uint32_t workers)
+{
+	const uint64_t most = larger(workers, workers_for(memory_bytes, processors, 1));
+
+	return (uint32_t)larger(most * WORKER_FILES, FILES_MIN);
 }
 
 uint64_t workers_total_memory(uint64_t machine_bytes, uint64_t page_bytes, size_t sites)

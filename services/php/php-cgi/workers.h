@@ -19,6 +19,12 @@
 /* `memory_bytes` and `processors` of the machine, which serves `sites`, at least one. */
 uint32_t workers_for(uint64_t memory_bytes, unsigned processors, size_t sites);
 
+/*
+ * The default of `open-files`. `workers` is the site's key, or 0. It is small because after a move of
+ * the file server, all sites wait while the kernel reclaims each file and lock, one at a time.
+ */
+uint32_t workers_open_files(uint64_t memory_bytes, unsigned processors, uint32_t workers);
+
 #define VERSION_BYTES	    (48ULL << 20)  /* the files of one PHP version, compressed */
 #define PAGE_MEMORY_DEFAULT (128ULL << 20) /* of the key `memory` */
 

@@ -1,0 +1,377 @@
+#include "services/php/php-cgi/handles.h"
+
+#include <errno.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+#include "src/kernel/bpf.h"
+#include "src/kernel/bpf_insn.h"
+#include "src/kernel/btf.h"
+
+#define CGROUP_DEPTH_MAX 16
+#define OBJECT_BYTES	 16384	   /* of the machine's memory for each entry of `owners` */
+#define OBJECTS_MAX	 (1 << 18) /* 20 MiB when it is full */
+
+#if defined(__x86_64__)
+#define SECOND_ARGUMENT_AT 104 /* in struct pt_regs */
+#else
+#define SECOND_ARGUMENT_AT 8
+#endif
+
+/* A jump names a label, and resolve_labels() turns that into a distance. */
+enum label { COUNT, NEXT_LEVEL, REFUSE, ALLOW, LABELS };
+#define LABEL_CODE		     0xff
+#define LABEL(name)		     INSN(LABEL_CODE, 0, 0, name, 0)
+#define IF(reg, test, value, label)  INSN(BPF_JMP | (test) | BPF_K, reg, 0, label, value)
+#define IF_REG(reg, test, to, label) INSN(BPF_JMP | (test) | BPF_X, reg, to, label, 0)
+#define RETURN(value)		     SET(0, value), INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
+
+/* The frame: the keys of the maps. */
+enum { OBJECT = -8, CGROUP = -16 };
+#define MAP_AND_KEY(map, key)                                                               \
+	INSN(BPF_LD | BPF_IMM | BPF_DW, 1, BPF_PSEUDO_MAP_FD, 0, map), INSN(0, 0, 0, 0, 0), \
+		TO_STACK(2, key)
+#define LOOK_UP(map, key) MAP_AND_KEY(map, key), CALL(BPF_FUNC_map_lookup_elem)
+
+/* Adds to a member of the counts in register 6. Register 1 gets the old value. */
+#define ADD_TO(member_at, value) \
+	SET(1, value), INSN(BPF_STX | BPF_ATOMIC | BPF_DW, 6, 1, member_at, BPF_ADD | BPF_FETCH)
+#define AT(type, member, kind) (int16_t)(offsetof(struct type, member) + sizeof(uint64_t) * (kind))
+#define OPEN_AT(kind)	       AT(handle_counts, open, kind)
+
+/* To register 6: the counts of CGROUP. */
+#define FIND_COUNTS(handles) \
+	LOOK_UP((handles)->counts, CGROUP), IF(0, BPF_JEQ, 0, ALLOW), MOVE(6, 0)
+/* To CGROUP: the owner of OBJECT. */
+#define FIND_OWNER(handles)                                                                  \
+	LOOK_UP((handles)->owners, OBJECT), IF(0, BPF_JEQ, 0, ALLOW), LOAD(BPF_DW, 1, 0, 0), \
+		STORE(STACK, CGROUP, 1)
+
+/* Where the members are in this kernel's structs. */
+struct layout {
+	int16_t file_inode, inode_mode, inode_super, super_magic, socket_sock;
+};
+
+struct code {
+	struct bpf_insn insn[96];
+	size_t count;
+};
+
+static void append(struct code *code, const struct bpf_insn *insn, size_t bytes)
+{
+	if (bytes > sizeof(code->insn) - code->count * sizeof(*insn))
+		fatalx("a BPF program is too long");
+	memcpy(code->insn + code->count, insn, bytes);
+	code->count += bytes / sizeof(*insn);
+}
+
+/* Charges OBJECT to the current process's cgroup, or refuses it. */
+static void append_charge(struct code *code, const struct handles *handles, enum handle_kind kind)
+{
+	const struct bpf_insn insn[] = {
+		/* To register 7: the limit of the highest cgroup that has one. */
+		SET(7, 0),
+		LABEL(NEXT_LEVEL),
+		ADD(7, 1),
+		IF(7, BPF_JGT, CGROUP_DEPTH_MAX, ALLOW),
+		MOVE(1, 7),
+		CALL(BPF_FUNC_get_current_ancestor_cgroup_id),
+		IF(0, BPF_JEQ, 0, ALLOW),
+		STORE(STACK, CGROUP, 0),
+		LOOK_UP(handles->limits, CGROUP),
+		IF(0, BPF_JEQ, 0, NEXT_LEVEL),
+		LOAD(BPF_DW, 7, 0, AT(handle_limits, most, kind)),
+
+		FIND_COUNTS(handles),
+		ADD_TO(OPEN_AT(kind), 1),
+		IF_REG(1, BPF_JGE, 7, REFUSE),
+		MAP_AND_KEY(handles->owners, OBJECT),
+		TO_STACK(3, CGROUP),
+		SET(4, BPF_NOEXIST),
+		CALL(BPF_FUNC_map_update_elem),
+		IF(0, BPF_JEQ, 0, ALLOW),
+		/* Only many sites together can fill `owners`. This one is within its limit. */
+		ADD_TO(OPEN_AT(kind), -1),
+		LABEL(ALLOW),
+		RETURN(0),
+
+		LABEL(REFUSE),
+		ADD_TO(OPEN_AT(kind), -1),
+		ADD_TO(AT(handle_counts, refused, kind), 1),
+		RETURN(-EMFILE),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+/* file_open(file) */
+static void write_open(struct code *code, const struct handles *handles, const struct layout *at)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_DW, 1, 1, 0),
+		STORE(STACK, OBJECT, 1),
+		LOAD(BPF_DW, 1, 1, at->file_inode),
+		LOAD(BPF_H, 2, 1, at->inode_mode),
+		AND(2, S_IFMT),
+		IF(2, BPF_JNE, S_IFREG, ALLOW),
+		LOAD(BPF_DW, 1, 1, at->inode_super),
+		LOAD(BPF_DW, 1, 1, at->super_magic),
+		IF(1, BPF_JNE, NFS_SUPER_MAGIC, ALLOW),
+	};
+	append(code, insn, sizeof(insn));
+	append_charge(code, handles, HANDLE_FILE);
+}
+
+/* socket_post_create(socket, family, type, protocol, is_kernel) */
+static void write_socket(struct code *code, const struct handles *handles, const struct layout *at)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_W, 2, 1, 4 * 8),	 IF(2, BPF_JNE, 0, ALLOW),
+		LOAD(BPF_W, 2, 1, 1 * 8),	 IF(2, BPF_JEQ, AF_INET, COUNT),
+		IF(2, BPF_JNE, AF_INET6, ALLOW), LABEL(COUNT),
+		LOAD(BPF_DW, 1, 1, 0),		 LOAD(BPF_DW, 1, 1, at->socket_sock),
+		STORE(STACK, OBJECT, 1),
+	};
+	append(code, insn, sizeof(insn));
+	append_charge(code, handles, HANDLE_SOCKET);
+}
+
+/* file_free_security(file) and sk_free_security(sock). Any process or interrupt may get there. */
+static void write_free(struct code *code, const struct handles *handles, enum handle_kind kind)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_DW, 1, 1, 0),
+		STORE(STACK, OBJECT, 1),
+		FIND_OWNER(handles),
+		MAP_AND_KEY(handles->owners, OBJECT),
+		CALL(BPF_FUNC_map_delete_elem),
+		FIND_COUNTS(handles),
+		ADD_TO(OPEN_AT(kind), -1),
+		LABEL(ALLOW),
+		RETURN(0),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+/*
+ * nfs41_lock_expired(state, lock) is called for each lock that is held when it is too late to
+ * reclaim it. The kernel's message "lost N locks" names no file, and counts waiting processes too.
+ */
+static void write_lost_lock(struct code *code, const struct handles *handles, int lock_file_at)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_DW, 3, 1, SECOND_ARGUMENT_AT),
+		ADD(3, lock_file_at),
+		TO_STACK(1, OBJECT),
+		SET(2, sizeof(uint64_t)),
+		CALL(BPF_FUNC_probe_read_kernel),
+		FIND_OWNER(handles),
+		FIND_COUNTS(handles),
+		ADD_TO(AT(handle_counts, lost_locks, 0), 1),
+		LABEL(ALLOW),
+		RETURN(0),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+static void resolve_labels(struct code *code)
+{
+	int label_at[LABELS] = {0}, count = 0;
+
+	for (size_t i = 0; i < code->count; i++)
+		if (code->insn[i].code == LABEL_CODE)
+			label_at[code->insn[i].off] = count;
+		else
+			code->insn[count++] = code->insn[i];
+	code->count = (size_t)count;
+	for (int i = 0; i < count; i++) {
+		struct bpf_insn *insn = &code->insn[i];
+		if (BPF_CLASS(insn->code) == BPF_JMP && BPF_OP(insn->code) != BPF_CALL &&
+		    BPF_OP(insn->code) != BPF_EXIT)
+			insn->off = (int16_t)(label_at[insn->off] - i - 1);
+	}
+}
+
+/* `link` lacks only the program. Returns the link, or -1 with errno. */
+static int attach(struct code *code, uint32_t type, int btf_id, union bpf_attr *link)
+{
+	union bpf_attr load;
+
+	resolve_labels(code);
+	memset(&load, 0, sizeof(load));
+	load.prog_type = type;
+	load.expected_attach_type = link->link_create.attach_type;
+	load.attach_btf_id = (uint32_t)btf_id;
+	load.insns = (uintptr_t)code->insn;
+	load.insn_cnt = (uint32_t)code->count;
+	load.license = (uintptr_t) "Dual BSD/GPL"; /* these hooks take no other programs */
+	const int program = bpf_call(BPF_PROG_LOAD, &load);
+	if (program < 0)
+		return -1;
+	link->link_create.prog_fd = (uint32_t)program;
+	const int result = bpf_call(BPF_LINK_CREATE, link), error = errno;
+	close(program);
+	errno = error;
+	return result;
+}
+
+/* The link stays open for good. */
+static bool attach_to_hook(struct code *code, const struct btf *btf, const char *hook)
+{
+	const int id = btf_function(btf, hook);
+	union bpf_attr link;
+
+	memset(&link, 0, sizeof(link));
+	link.link_create.attach_type = BPF_LSM_MAC;
+	if (id >= 0 && attach(code, BPF_PROG_TYPE_LSM, id, &link) >= 0)
+		return true;
+	log_warn("attach a BPF program to %s", hook);
+	return false;
+}
+
+static bool find_member(const struct btf *btf, const char *structure, const char *member,
+			int16_t *at)
+{
+	*at = (int16_t)btf_offset(btf, structure, member);
+	if (*at < 0)
+		log_warn("find %s of struct %s in " BTF_KERNEL, member, structure);
+	return *at >= 0;
+}
+
+static bool attach_limits(const struct handles *handles, const struct btf *btf)
+{
+	struct code open = {0}, socket = {0}, free_file = {0}, free_socket = {0};
+	struct layout at;
+
+	if (!find_member(btf, "file", "f_inode", &at.file_inode) ||
+	    !find_member(btf, "inode", "i_mode", &at.inode_mode) ||
+	    !find_member(btf, "inode", "i_sb", &at.inode_super) ||
+	    !find_member(btf, "super_block", "s_magic", &at.super_magic) ||
+	    !find_member(btf, "socket", "sk", &at.socket_sock))
+		return false;
+	write_free(&free_file, handles, HANDLE_FILE);
+	write_free(&free_socket, handles, HANDLE_SOCKET);
+	write_open(&open, handles, &at);
+	write_socket(&socket, handles, &at);
+	return attach_to_hook(&free_file, btf, "bpf_lsm_file_free_security") &&
+	       attach_to_hook(&free_socket, btf, "bpf_lsm_sk_free_security") &&
+	       attach_to_hook(&open, btf, "bpf_lsm_file_open") &&
+	       attach_to_hook(&socket, btf, "bpf_lsm_socket_post_create");
+}
+
+static bool attach_lost_locks(const struct handles *handles, const struct btf *btf)
+{
+	static const char *const function[] = {"nfs41_lock_expired"};
+	struct code code = {0};
+	union bpf_attr link;
+	int16_t core_at, file_at;
+
+	if (!find_member(btf, "file_lock", "c", &core_at) ||
+	    !find_member(btf, "file_lock_core", "flc_file", &file_at))
+		return false;
+	write_lost_lock(&code, handles, core_at + file_at);
+	memset(&link, 0, sizeof(link));
+	link.link_create.attach_type = BPF_TRACE_KPROBE_MULTI;
+	link.link_create.kprobe_multi.syms = (uintptr_t)function;
+	link.link_create.kprobe_multi.cnt = 1;
+	if (attach(&code, BPF_PROG_TYPE_KPROBE, 0, &link) >= 0)
+		return true;
+	log_warn("attach a BPF program to %s", function[0]);
+	return false;
+}
+
+static bool make_map(int *map, size_t value_bytes, uint32_t entries)
+{
+	union bpf_attr create;
+
+	memset(&create, 0, sizeof(create));
+	create.map_type = BPF_MAP_TYPE_HASH;
+	create.key_size = sizeof(uint64_t);
+	create.value_size = (uint32_t)value_bytes;
+	create.max_entries = entries;
+	create.map_flags = BPF_F_NO_PREALLOC;
+	*map = bpf_call(BPF_MAP_CREATE, &create);
+	if (*map < 0)
+		log_warn("create a BPF map of %u entries", entries);
+	return *map >= 0;
+}
+
+static uint32_t objects_max(void)
+{
+	struct sysinfo machine = {0};
+
+	sysinfo(&machine);
+	const uint64_t fit = (uint64_t)machine.totalram * machine.mem_unit / OBJECT_BYTES;
+	return fit < OBJECTS_MAX ? (uint32_t)fit : OBJECTS_MAX;
+}
+
+int handles_load(struct handles *handles, uint32_t cgroups_max)
+{
+	struct btf btf;
+
+	if (!make_map(&handles->limits, sizeof(struct handle_limits), cgroups_max) ||
+	    !make_map(&handles->owners, sizeof(uint64_t), objects_max()) ||
+	    !make_map(&handles->counts, sizeof(struct handle_counts), cgroups_max))
+		return -1;
+	if (btf_read(&btf, BTF_KERNEL) < 0) {
+		log_warn("read " BTF_KERNEL);
+		return -1;
+	}
+	const bool attached = attach_limits(handles, &btf) && attach_lost_locks(handles, &btf);
+	btf_free(&btf);
+	return attached ? 0 : -1;
+}
+
+/* For BPF_MAP_GET_NEXT_KEY, `cgroup` may be NULL, and `value` gets the next key. */
+static int on_map(int command, int map, const uint64_t *cgroup, void *value, uint64_t flags)
+{
+	union bpf_attr request;
+
+	memset(&request, 0, sizeof(request));
+	request.map_fd = (uint32_t)map;
+	request.key = (uintptr_t)cgroup;
+	request.value = (uintptr_t)value;
+	request.flags = flags;
+	return bpf_call(command, &request);
+}
+
+void handles_limit(const struct handles *handles, uint64_t cgroup, struct handle_limits limits)
+{
+	struct handle_counts none = {0};
+
+	if (handles->counts < 0)
+		return;
+	if ((on_map(BPF_MAP_UPDATE_ELEM, handles->counts, &cgroup, &none, BPF_NOEXIST) < 0 &&
+	     errno != EEXIST) ||
+	    on_map(BPF_MAP_UPDATE_ELEM, handles->limits, &cgroup, &limits, BPF_ANY) < 0)
+		log_warn("limit the open files of cgroup %llu", (unsigned long long)cgroup);
+}
+
+struct handle_counts handles_read(const struct handles *handles, uint64_t cgroup)
+{
+	struct handle_counts counts = {0};
+
+	on_map(BPF_MAP_LOOKUP_ELEM, handles->counts, &cgroup, &counts, 0);
+	return counts;
+}
+
+void handles_keep(const struct handles *handles, const uint64_t *cgroups, size_t count)
+{
+	uint64_t next = 0;
+
+	for (int end = on_map(BPF_MAP_GET_NEXT_KEY, handles->counts, NULL, &next, 0); !end;) {
+		const uint64_t cgroup = next;
+		size_t i = 0;
+		end = on_map(BPF_MAP_GET_NEXT_KEY, handles->counts, &cgroup, &next, 0);
+		while (i < count && cgroups[i] != cgroup)
+			i++;
+		if (i < count)
+			continue;
+		on_map(BPF_MAP_DELETE_ELEM, handles->limits, &cgroup, NULL, 0);
+		on_map(BPF_MAP_DELETE_ELEM, handles->counts, &cgroup, NULL, 0);
+	}
+}
