@@ -3,7 +3,9 @@
  * site-limits. It prints what the sites got, and each alarm.
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/un.h>
@@ -218,13 +220,49 @@ static void await_a_socket(void)
 	printf("a socket");
 }
 
+/* Nobody listens. A packet of 60 KiB counts as 61, so that a slow machine reaches the limit too. */
+static bool send_packet(int udp)
+{
+	static const char packet[60 << 10];
+	const struct sockaddr_in to = {AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}, {0}};
+
+	return sendto(udp, packet, sizeof(packet), 0, (const void *)&to, sizeof(to)) > 0;
+}
+
+static void flood(void)
+{
+	const int udp = socket(AF_INET, SOCK_DGRAM, 0);
+	int count = 0;
+
+	while (count < PLENTY && send_packet(udp))
+		count++;
+	printf("%s after %d packets", strerror(errno), count);
+	while (!send_packet(udp))
+		usleep(10000);
+}
+
+static void send_20(void)
+{
+	const int udp = socket(AF_INET, SOCK_DGRAM, 0);
+
+	for (int i = 0; i < 20; i++)
+		need(send_packet(udp), "send");
+}
+
+static void limit_udp(void)
+{
+	end(run("a.example", "flood", flood));
+	end(run("b.example", "udp", send_20));
+	await_notification("UDP");
+}
+
 static void limit_sockets(void)
 {
 	const pid_t holder = run("a.example", "sockets", take_sockets);
 
 	end(run("a.example", "one-socket", take_one_socket));
 	end(run("b.example", "sockets", take_sockets));
-	await_notification("sockets");
+	await_notification("sockets (key");
 	end(holder);
 	end(run("a.example", "sockets-afterwards", await_a_socket));
 }
@@ -283,6 +321,7 @@ int main(void)
 	add_site("b.example");
 	start_site_limits();
 	limit_files();
+	limit_udp();
 	limit_sockets();
 	limit_locks();
 	lose_a_lock();

@@ -67,8 +67,15 @@ def test_the_files_of_killed_processes_are_given_back(said):
 def test_a_site_cannot_take_the_ports_of_its_node(said):
     assert "a.example sockets: 200 sockets" in said and "a.example one-socket: No file descriptors available" in said
     assert "b.example sockets: 600 sockets" in said and "a.example sockets-afterwards: a socket" in said
-    assert "a.example ran out of its 200 sockets (key sockets)" in first_alarm(said, "sockets")
+    assert "a.example ran out of its 200 sockets (key sockets)" in first_alarm(said, "sockets (key")
     assert not any("b.example ran out of its 2048" in line for line in said)
+
+
+def test_a_flood_of_udp_is_dropped(said):
+    flood = next(line for line in said if line.startswith("a.example flood: Operation not permitted after "))
+    assert int(flood.split()[-2]) >= 800 // 61
+    alarm = first_alarm(said, "UDP")
+    assert "a.example sent more than its 800 UDP packets a second (key sockets)" in alarm and "b.example sent" not in alarm
 
 
 def test_a_site_with_too_many_byte_range_locks_is_killed(said):

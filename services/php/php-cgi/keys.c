@@ -155,7 +155,9 @@ const struct key php_keys[] = {
 	{"open-files", "automatic",
 	 "limit of the site's open files on each php node, and of its file locks, 128 to 16384", 0,
 	 KIND_NUMBER, .at = AT(open_files), .least = 128, .most = 16384},
-	{"sockets", "`2048`", "limit of the site's network sockets on each php node, 128 to 16384",
+	{"sockets", "`2048`",
+	 "limit of the site's network sockets on each php node, and a quarter of its UDP packets a "
+	 "second, 128 to 16384",
 	 0, KIND_NUMBER, .at = AT(sockets), .least = 128, .most = 16384},
 	{"upload", "`64M`", "largest file that a client may upload, 1M to 2G", 0, KIND_SIZE,
 	 .at = AT(upload_bytes), .least = 1ll << 20, .most = 2ll << 30},

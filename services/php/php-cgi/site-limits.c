@@ -1,6 +1,6 @@
 /*
  * Raises an alarm that names each site at one of its limits on this node. Sets the limits that
- * cgroups lack (handles.h). Kills a site that is stuck at its memory limit, or has too many locks.
+ * cgroups lack (meters.h). Kills a site that is stuck at its memory limit, or has too many locks.
  *
  *   supervisor worker site-limits
  *
@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #include "services/php/php-cgi/feature.h"
-#include "services/php/php-cgi/handles.h"
+#include "services/php/php-cgi/meters.h"
 #include "services/php/php-cgi/mount_usage.h"
 #include "services/php/php-cgi/usage.h"
 #include "services/php/php-cgi/workers.h"
@@ -36,16 +36,17 @@
 #include "src/worker/metrics.h"
 #include "src/config/config.h"
 
-#define INTERVAL_MS    5000
-#define SITES_MAX      (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
-#define FULL_WITH_LESS 10				      /* a tenth is free */
+#define INTERVAL_MS	   5000
+#define SITES_MAX	   (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
+#define PACKETS_PER_SOCKET 4  /* of UDP in a second; by default at most 70 Mbit/s */
+#define FULL_WITH_LESS	   10 /* a tenth is free */
 
 #define INCOMPLETE \
 	"site-limit: this kernel does not count the sites' files and sockets (log site-limits)"
 
 struct node {
 	struct worker_context context;
-	struct handles handles;
+	struct meters meters;
 	DIR *tree;	 /* the cgroup of all services */
 	int new_cgroups; /* inotify(7) of it */
 	int reload_signal;
@@ -54,7 +55,7 @@ struct node {
 struct site {
 	char name[SERVICE_NAME_BYTES];
 	struct usage usage;
-	struct handle_limits limits;
+	struct meter_limits limits;
 };
 
 /* The service of a site that has the most memory. */
@@ -196,22 +197,23 @@ static unsigned processors(void)
 }
 
 /* All zero for a slice that is not a site's. */
-static struct handle_limits limit_slice(const struct node *node, const char *name, uint64_t cgroup)
+static struct meter_limits limit_slice(const struct node *node, const char *name, uint64_t cgroup)
 {
 	const struct cluster_share *site = cluster_find_share(node->context.cluster, name);
-	struct handle_limits limits = {0};
+	struct meter_limits limits = {0};
 	struct sysinfo machine = {0};
 
 	if (!site)
 		return limits;
 	const struct php_site *php = php_site(site);
 	sysinfo(&machine);
-	limits.most[HANDLE_FILE] =
+	limits.most[METER_FILES] =
 		php->open_files ? php->open_files
 				: workers_open_files((uint64_t)machine.totalram * machine.mem_unit,
 						     processors(), php->workers);
-	limits.most[HANDLE_SOCKET] = php->sockets;
-	handles_limit(&node->handles, cgroup, limits);
+	limits.most[METER_SOCKETS] = php->sockets;
+	limits.most[METER_UDP] = (uint64_t)php->sockets * PACKETS_PER_SOCKET;
+	meters_limit(&node->meters, cgroup, limits);
 	return limits;
 }
 
@@ -254,9 +256,9 @@ static void list_sites(const struct node *node, struct sites *now)
 		site->limits = limit_slice(node, site->name, entry->d_ino);
 		now->cgroup[i] = entry->d_ino;
 		now->mount[i] = (struct mount_usage){.site = site->name,
-						     .locks_max = site->limits.most[HANDLE_FILE]};
+						     .locks_max = site->limits.most[METER_FILES]};
 	}
-	handles_keep(&node->handles, now->cgroup, now->count);
+	meters_keep(&node->meters, now->cgroup, now->count);
 }
 
 static void read_mounts(struct sites *now)
@@ -303,8 +305,8 @@ static void read_site(const struct node *node, const struct sites *before, struc
 	if (slice < 0)
 		return; /* the site was removed just now */
 	struct usage_sample sample = read_slice(slice, &largest);
-	sample.handles_max = site->limits;
-	sample.handles = handles_read(&node->handles, now->cgroup[i]);
+	sample.meters_max = site->limits;
+	sample.meters = meters_read(&node->meters, now->cgroup[i]);
 	sample.locks = mount->locks;
 	sample.waited_ms = mount->waited_ms;
 	if (!before) /* what happened before this process started may be days old */
@@ -334,14 +336,16 @@ static void read_sites(const struct node *node, const struct sites *before, stru
 	metrics_publish();
 }
 
-/* With these two, this process could read all of the kernel's memory. */
+/* With these, this process could read all of the kernel's memory. */
 static void drop_bpf_capabilities(void)
 {
-	static const cap_value_t dropped[] = {CAP_BPF, CAP_PERFMON};
+	static const cap_value_t dropped[] = {CAP_BPF, CAP_PERFMON, CAP_NET_ADMIN};
+	const int count = sizeof(dropped) / sizeof(*dropped);
 	cap_t capabilities = cap_get_proc();
 
-	if (!capabilities || cap_set_flag(capabilities, CAP_EFFECTIVE, 2, dropped, CAP_CLEAR) < 0 ||
-	    cap_set_flag(capabilities, CAP_PERMITTED, 2, dropped, CAP_CLEAR) < 0 ||
+	if (!capabilities ||
+	    cap_set_flag(capabilities, CAP_EFFECTIVE, count, dropped, CAP_CLEAR) < 0 ||
+	    cap_set_flag(capabilities, CAP_PERMITTED, count, dropped, CAP_CLEAR) < 0 ||
 	    cap_set_proc(capabilities) < 0)
 		fatal("drop capabilities");
 	cap_free(capabilities);
@@ -382,19 +386,19 @@ int site_limits_worker(int argc, char **argv)
 	/* One byte more than an alarm holds, so that worker_alarm() marks a cut. */
 	static char raised[ALARM_BYTES + 1], alarm[ALARM_BYTES + 1];
 	struct sites *before = &readings[0], *now = &readings[1];
-	struct node node = {.handles = HANDLES_NONE, .reload_signal = worker_reload_signal()};
+	struct node node = {.meters = METERS_NONE, .reload_signal = worker_reload_signal()};
 
 	(void)argv;
 	if (argc != 1) {
 		log_warnx("expected no arguments");
 		return 2;
 	}
+	open_tree(&node);
 	/* Its hooks are for the whole kernel. A machine without NFS is no php node, but a test's. */
 	const bool complete = access("/sys/module/nfsv4", F_OK) < 0 ||
-			      handles_load(&node.handles, 2 * SITES_MAX) == 0;
+			      meters_load(&node.meters, dirfd(node.tree), 2 * SITES_MAX) == 0;
 	drop_bpf_capabilities();
 	worker_load(&node.context);
-	open_tree(&node);
 	read_sites(&node, NULL, before);
 	worker_ready();
 	for (;; wait_for_next_reading(&node)) {

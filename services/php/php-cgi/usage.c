@@ -44,7 +44,7 @@ bool usage_is_stuck(const struct usage *usage)
 
 bool usage_has_too_many_locks(const struct usage *usage)
 {
-	const uint64_t most = usage->last.handles_max.most[HANDLE_FILE];
+	const uint64_t most = usage->last.meters_max.most[METER_FILES];
 
 	return most > 0 && usage->last.locks > most;
 }
@@ -55,19 +55,19 @@ static bool has_many_requests(const struct usage_sample *before, const struct us
 	       now->waited_ms >= before->waited_ms + USAGE_REQUESTS * (now->at_ms - before->at_ms);
 }
 
-static void update_handles(struct usage *usage, const struct usage_sample *now)
+static void update_meters(struct usage *usage, const struct usage_sample *now)
 {
 	const struct usage_sample *before = &usage->last;
 
-	if (now->handles_max.most[HANDLE_FILE] != before->handles_max.most[HANDLE_FILE])
+	if (now->meters_max.most[METER_FILES] != before->meters_max.most[METER_FILES])
 		usage->locks_until_ms = 0;
-	for (int kind = 0; kind < HANDLE_KINDS; kind++) {
-		if (now->handles_max.most[kind] != before->handles_max.most[kind])
-			usage->handles_until_ms[kind] = 0;
-		if (has_grown(before->handles.refused[kind], now->handles.refused[kind]))
-			usage->handles_until_ms[kind] = now->at_ms + USAGE_ALARM_MS;
+	for (int kind = 0; kind < METER_KINDS; kind++) {
+		if (now->meters_max.most[kind] != before->meters_max.most[kind])
+			usage->meters_until_ms[kind] = 0;
+		if (has_grown(before->meters.refused[kind], now->meters.refused[kind]))
+			usage->meters_until_ms[kind] = now->at_ms + USAGE_ALARM_MS;
 	}
-	if (has_grown(before->handles.lost_locks, now->handles.lost_locks))
+	if (has_grown(before->meters.lost_locks, now->meters.lost_locks))
 		usage->lost_locks_until_ms = now->at_ms + USAGE_ALARM_MS;
 }
 
@@ -113,7 +113,7 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 	usage->many_requests_ms = has_many_requests(before, now)
 					  ? usage->many_requests_ms + now->at_ms - before->at_ms
 					  : 0;
-	update_handles(usage, now);
+	update_meters(usage, now);
 	usage->last = *now;
 	if (usage_has_too_many_locks(usage))
 		usage->locks_until_ms = now->at_ms + USAGE_ALARM_MS;
@@ -147,16 +147,20 @@ void usage_describe(const struct usage *usage, const char *site, char *text, siz
 	if (now->at_ms < usage->processes_until_ms)
 		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " processes (key processes)",
 			   site, now->processes_max);
-	if (now->at_ms < usage->handles_until_ms[HANDLE_FILE])
+	if (now->at_ms < usage->meters_until_ms[METER_FILES])
 		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " open files (key open-files)",
-			   site, now->handles_max.most[HANDLE_FILE]);
-	if (now->at_ms < usage->handles_until_ms[HANDLE_SOCKET])
+			   site, now->meters_max.most[METER_FILES]);
+	if (now->at_ms < usage->meters_until_ms[METER_SOCKETS])
 		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " sockets (key sockets)", site,
-			   now->handles_max.most[HANDLE_SOCKET]);
+			   now->meters_max.most[METER_SOCKETS]);
+	if (now->at_ms < usage->meters_until_ms[METER_UDP])
+		add_phrase(text, bytes,
+			   "%s sent more than its %" PRIu64 " UDP packets a second (key sockets)",
+			   site, now->meters_max.most[METER_UDP]);
 	if (now->at_ms < usage->locks_until_ms)
 		add_phrase(text, bytes,
 			   "%s was killed for more than %" PRIu64 " file locks (key open-files)",
-			   site, now->handles_max.most[HANDLE_FILE]);
+			   site, now->meters_max.most[METER_FILES]);
 	if (now->at_ms < usage->lost_locks_until_ms)
 		add_phrase(text, bytes, "%s lost file locks: its file server had forgotten them",
 			   site);

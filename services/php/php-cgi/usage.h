@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "services/php/php-cgi/handles.h"
+#include "services/php/php-cgi/meters.h"
 
 #define USAGE_ALARM_MS 600000 /* an alarm lasts so long after the last error of the site */
 #define USAGE_BUSY_MS  30000  /* a site that computes for less time raises no alarm */
@@ -26,8 +26,8 @@ struct usage_sample {
 	uint64_t tmp_bytes;	  /* size of a /tmp that is full; 0: none is */
 	uint64_t cpu_us, user_us; /* counts; the second is the part outside the kernel */
 	unsigned cpu_max_pct;	  /* of one processor */
-	struct handle_limits handles_max;
-	struct handle_counts handles;
+	struct meter_limits meters_max;
+	struct meter_counts meters;
 	uint64_t locks;	    /* on its files. Their limit is that of the open files */
 	uint64_t waited_ms; /* count: the time of all its requests to the file server */
 };
@@ -36,7 +36,7 @@ struct usage_sample {
 struct usage {
 	struct usage_sample last;
 	uint64_t memory_until_ms, processes_until_ms; /* the alarm lasts until then */
-	uint64_t handles_until_ms[HANDLE_KINDS], locks_until_ms, lost_locks_until_ms;
+	uint64_t meters_until_ms[METER_KINDS], locks_until_ms, lost_locks_until_ms;
 	uint64_t many_requests_ms; /* USAGE_REQUESTS or more for so long */
 	uint64_t busy_ms;	   /* at its processor limit for so long */
 	uint64_t stalled_ms;	   /* only reloading its code for so long */

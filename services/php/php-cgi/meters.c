@@ -1,4 +1,4 @@
-#include "services/php/php-cgi/handles.h"
+#include "services/php/php-cgi/meters.h"
 
 #include <errno.h>
 #include <linux/magic.h>
@@ -14,6 +14,7 @@
 #include "src/kernel/btf.h"
 
 #define CGROUP_DEPTH_MAX 16
+#define SECOND_NS	 1000000000
 #define OBJECT_BYTES	 16384	   /* of the machine's memory for each entry of `owners` */
 #define OBJECTS_MAX	 (1 << 18) /* 20 MiB when it is full */
 
@@ -29,6 +30,7 @@ enum label { COUNT, NEXT_LEVEL, REFUSE, ALLOW, LABELS };
 #define LABEL(name)		     INSN(LABEL_CODE, 0, 0, name, 0)
 #define IF(reg, test, value, label)  INSN(BPF_JMP | (test) | BPF_K, reg, 0, label, value)
 #define IF_REG(reg, test, to, label) INSN(BPF_JMP | (test) | BPF_X, reg, to, label, 0)
+#define DIVIDE(reg, by)		     INSN(BPF_ALU64 | BPF_DIV | BPF_K, reg, 0, 0, by)
 #define RETURN(value)		     SET(0, value), INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
 
 /* The frame: the keys of the maps. */
@@ -38,18 +40,17 @@ enum { OBJECT = -8, CGROUP = -16 };
 		TO_STACK(2, key)
 #define LOOK_UP(map, key) MAP_AND_KEY(map, key), CALL(BPF_FUNC_map_lookup_elem)
 
-/* Adds to a member of the counts in register 6. Register 1 gets the old value. */
-#define ADD_TO(member_at, value) \
-	SET(1, value), INSN(BPF_STX | BPF_ATOMIC | BPF_DW, 6, 1, member_at, BPF_ADD | BPF_FETCH)
+/* Adds register 1 to a member of the counts in register 6. Register 1 gets the old value. */
+#define FETCH_AND_ADD(at)      INSN(BPF_STX | BPF_ATOMIC | BPF_DW, 6, 1, at, BPF_ADD | BPF_FETCH)
+#define ADD_TO(at, value)      SET(1, value), FETCH_AND_ADD(at)
 #define AT(type, member, kind) (int16_t)(offsetof(struct type, member) + sizeof(uint64_t) * (kind))
-#define OPEN_AT(kind)	       AT(handle_counts, open, kind)
+#define USED_AT(kind)	       AT(meter_counts, used, kind)
 
 /* To register 6: the counts of CGROUP. */
-#define FIND_COUNTS(handles) \
-	LOOK_UP((handles)->counts, CGROUP), IF(0, BPF_JEQ, 0, ALLOW), MOVE(6, 0)
+#define FIND_COUNTS(meters) LOOK_UP((meters)->counts, CGROUP), IF(0, BPF_JEQ, 0, ALLOW), MOVE(6, 0)
 /* To CGROUP: the owner of OBJECT. */
-#define FIND_OWNER(handles)                                                                  \
-	LOOK_UP((handles)->owners, OBJECT), IF(0, BPF_JEQ, 0, ALLOW), LOAD(BPF_DW, 1, 0, 0), \
+#define FIND_OWNER(meters)                                                                  \
+	LOOK_UP((meters)->owners, OBJECT), IF(0, BPF_JEQ, 0, ALLOW), LOAD(BPF_DW, 1, 0, 0), \
 		STORE(STACK, CGROUP, 1)
 
 /* Where the members are in this kernel's structs. */
@@ -70,46 +71,43 @@ static void append(struct code *code, const struct bpf_insn *insn, size_t bytes)
 	code->count += bytes / sizeof(*insn);
 }
 
+/*
+ * To register 7: the limit of the highest cgroup that has one. To register 6: its counts. The
+ * arguments are instructions that get the id of the cgroup at the level in register 7.
+ */
+#define FIND_LIMIT(meters, kind, ...)                                                     \
+	SET(7, 0), LABEL(NEXT_LEVEL), ADD(7, 1), IF(7, BPF_JGT, CGROUP_DEPTH_MAX, ALLOW), \
+		__VA_ARGS__, IF(0, BPF_JEQ, 0, ALLOW), STORE(STACK, CGROUP, 0),           \
+		LOOK_UP((meters)->limits, CGROUP), IF(0, BPF_JEQ, 0, NEXT_LEVEL),         \
+		LOAD(BPF_DW, 7, 0, AT(meter_limits, most, kind)), FIND_COUNTS(meters)
+
 /* Charges OBJECT to the current process's cgroup, or refuses it. */
-static void append_charge(struct code *code, const struct handles *handles, enum handle_kind kind)
+static void append_charge(struct code *code, const struct meters *meters, enum meter_kind kind)
 {
 	const struct bpf_insn insn[] = {
-		/* To register 7: the limit of the highest cgroup that has one. */
-		SET(7, 0),
-		LABEL(NEXT_LEVEL),
-		ADD(7, 1),
-		IF(7, BPF_JGT, CGROUP_DEPTH_MAX, ALLOW),
-		MOVE(1, 7),
-		CALL(BPF_FUNC_get_current_ancestor_cgroup_id),
-		IF(0, BPF_JEQ, 0, ALLOW),
-		STORE(STACK, CGROUP, 0),
-		LOOK_UP(handles->limits, CGROUP),
-		IF(0, BPF_JEQ, 0, NEXT_LEVEL),
-		LOAD(BPF_DW, 7, 0, AT(handle_limits, most, kind)),
-
-		FIND_COUNTS(handles),
-		ADD_TO(OPEN_AT(kind), 1),
+		FIND_LIMIT(meters, kind, MOVE(1, 7), CALL(BPF_FUNC_get_current_ancestor_cgroup_id)),
+		ADD_TO(USED_AT(kind), 1),
 		IF_REG(1, BPF_JGE, 7, REFUSE),
-		MAP_AND_KEY(handles->owners, OBJECT),
+		MAP_AND_KEY(meters->owners, OBJECT),
 		TO_STACK(3, CGROUP),
 		SET(4, BPF_NOEXIST),
 		CALL(BPF_FUNC_map_update_elem),
 		IF(0, BPF_JEQ, 0, ALLOW),
 		/* Only many sites together can fill `owners`. This one is within its limit. */
-		ADD_TO(OPEN_AT(kind), -1),
+		ADD_TO(USED_AT(kind), -1),
 		LABEL(ALLOW),
 		RETURN(0),
 
 		LABEL(REFUSE),
-		ADD_TO(OPEN_AT(kind), -1),
-		ADD_TO(AT(handle_counts, refused, kind), 1),
+		ADD_TO(USED_AT(kind), -1),
+		ADD_TO(AT(meter_counts, refused, kind), 1),
 		RETURN(-EMFILE),
 	};
 	append(code, insn, sizeof(insn));
 }
 
 /* file_open(file) */
-static void write_open(struct code *code, const struct handles *handles, const struct layout *at)
+static void write_open(struct code *code, const struct meters *meters, const struct layout *at)
 {
 	const struct bpf_insn insn[] = {
 		LOAD(BPF_DW, 1, 1, 0),
@@ -123,11 +121,11 @@ static void write_open(struct code *code, const struct handles *handles, const s
 		IF(1, BPF_JNE, NFS_SUPER_MAGIC, ALLOW),
 	};
 	append(code, insn, sizeof(insn));
-	append_charge(code, handles, HANDLE_FILE);
+	append_charge(code, meters, METER_FILES);
 }
 
 /* socket_post_create(socket, family, type, protocol, is_kernel) */
-static void write_socket(struct code *code, const struct handles *handles, const struct layout *at)
+static void write_socket(struct code *code, const struct meters *meters, const struct layout *at)
 {
 	const struct bpf_insn insn[] = {
 		LOAD(BPF_W, 2, 1, 4 * 8),	 IF(2, BPF_JNE, 0, ALLOW),
@@ -137,20 +135,20 @@ static void write_socket(struct code *code, const struct handles *handles, const
 		STORE(STACK, OBJECT, 1),
 	};
 	append(code, insn, sizeof(insn));
-	append_charge(code, handles, HANDLE_SOCKET);
+	append_charge(code, meters, METER_SOCKETS);
 }
 
 /* file_free_security(file) and sk_free_security(sock). Any process or interrupt may get there. */
-static void write_free(struct code *code, const struct handles *handles, enum handle_kind kind)
+static void write_free(struct code *code, const struct meters *meters, enum meter_kind kind)
 {
 	const struct bpf_insn insn[] = {
 		LOAD(BPF_DW, 1, 1, 0),
 		STORE(STACK, OBJECT, 1),
-		FIND_OWNER(handles),
-		MAP_AND_KEY(handles->owners, OBJECT),
+		FIND_OWNER(meters),
+		MAP_AND_KEY(meters->owners, OBJECT),
 		CALL(BPF_FUNC_map_delete_elem),
-		FIND_COUNTS(handles),
-		ADD_TO(OPEN_AT(kind), -1),
+		FIND_COUNTS(meters),
+		ADD_TO(USED_AT(kind), -1),
 		LABEL(ALLOW),
 		RETURN(0),
 	};
@@ -161,7 +159,7 @@ static void write_free(struct code *code, const struct handles *handles, enum ha
  * nfs41_lock_expired(state, lock) is called for each lock that is held when it is too late to
  * reclaim it. The kernel's message "lost N locks" names no file, and counts waiting processes too.
  */
-static void write_lost_lock(struct code *code, const struct handles *handles, int lock_file_at)
+static void write_lost_lock(struct code *code, const struct meters *meters, int lock_file_at)
 {
 	const struct bpf_insn insn[] = {
 		LOAD(BPF_DW, 3, 1, SECOND_ARGUMENT_AT),
@@ -169,10 +167,47 @@ static void write_lost_lock(struct code *code, const struct handles *handles, in
 		TO_STACK(1, OBJECT),
 		SET(2, sizeof(uint64_t)),
 		CALL(BPF_FUNC_probe_read_kernel),
-		FIND_OWNER(handles),
-		FIND_COUNTS(handles),
-		ADD_TO(AT(handle_counts, lost_locks, 0), 1),
+		FIND_OWNER(meters),
+		FIND_COUNTS(meters),
+		ADD_TO(AT(meter_counts, lost_locks, 0), 1),
 		LABEL(ALLOW),
+		RETURN(0),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+/* For each packet that a socket sends. It returns whether the packet may leave. */
+static void write_send(struct code *code, const struct meters *meters)
+{
+	const struct bpf_insn insn[] = {
+		MOVE(8, 1),
+		LOAD(BPF_DW, 1, 8, offsetof(struct __sk_buff, sk)),
+		IF(1, BPF_JEQ, 0, ALLOW),
+		CALL(BPF_FUNC_sk_fullsock),
+		IF(0, BPF_JEQ, 0, ALLOW),
+		LOAD(BPF_W, 1, 0, offsetof(struct bpf_sock, type)),
+		IF(1, BPF_JNE, SOCK_DGRAM, ALLOW),
+		FIND_LIMIT(meters, METER_UDP, MOVE(1, 8), MOVE(2, 7),
+			   CALL(BPF_FUNC_skb_ancestor_cgroup_id)),
+
+		CALL(BPF_FUNC_ktime_get_ns),
+		DIVIDE(0, SECOND_NS),
+		LOAD(BPF_DW, 1, 6, offsetof(struct meter_counts, second)),
+		IF_REG(1, BPF_JGE, 0, COUNT),
+		STORE(6, offsetof(struct meter_counts, second), 0),
+		SET(1, 0),
+		STORE(6, USED_AT(METER_UDP), 1),
+		LABEL(COUNT),
+		LOAD(BPF_W, 1, 8, offsetof(struct __sk_buff, len)),
+		DIVIDE(1, 1024),
+		ADD(1, 1),
+		FETCH_AND_ADD(USED_AT(METER_UDP)),
+		IF_REG(1, BPF_JGE, 7, REFUSE),
+		LABEL(ALLOW),
+		RETURN(1),
+
+		LABEL(REFUSE),
+		ADD_TO(AT(meter_counts, refused, METER_UDP), 1),
 		RETURN(0),
 	};
 	append(code, insn, sizeof(insn));
@@ -242,7 +277,7 @@ static bool find_member(const struct btf *btf, const char *structure, const char
 	return *at >= 0;
 }
 
-static bool attach_limits(const struct handles *handles, const struct btf *btf)
+static bool attach_limits(const struct meters *meters, const struct btf *btf)
 {
 	struct code open = {0}, socket = {0}, free_file = {0}, free_socket = {0};
 	struct layout at;
@@ -253,17 +288,17 @@ static bool attach_limits(const struct handles *handles, const struct btf *btf)
 	    !find_member(btf, "super_block", "s_magic", &at.super_magic) ||
 	    !find_member(btf, "socket", "sk", &at.socket_sock))
 		return false;
-	write_free(&free_file, handles, HANDLE_FILE);
-	write_free(&free_socket, handles, HANDLE_SOCKET);
-	write_open(&open, handles, &at);
-	write_socket(&socket, handles, &at);
+	write_free(&free_file, meters, METER_FILES);
+	write_free(&free_socket, meters, METER_SOCKETS);
+	write_open(&open, meters, &at);
+	write_socket(&socket, meters, &at);
 	return attach_to_hook(&free_file, btf, "bpf_lsm_file_free_security") &&
 	       attach_to_hook(&free_socket, btf, "bpf_lsm_sk_free_security") &&
 	       attach_to_hook(&open, btf, "bpf_lsm_file_open") &&
 	       attach_to_hook(&socket, btf, "bpf_lsm_socket_post_create");
 }
 
-static bool attach_lost_locks(const struct handles *handles, const struct btf *btf)
+static bool attach_lost_locks(const struct meters *meters, const struct btf *btf)
 {
 	static const char *const function[] = {"nfs41_lock_expired"};
 	struct code code = {0};
@@ -273,7 +308,7 @@ static bool attach_lost_locks(const struct handles *handles, const struct btf *b
 	if (!find_member(btf, "file_lock", "c", &core_at) ||
 	    !find_member(btf, "file_lock_core", "flc_file", &file_at))
 		return false;
-	write_lost_lock(&code, handles, core_at + file_at);
+	write_lost_lock(&code, meters, core_at + file_at);
 	memset(&link, 0, sizeof(link));
 	link.link_create.attach_type = BPF_TRACE_KPROBE_MULTI;
 	link.link_create.kprobe_multi.syms = (uintptr_t)function;
@@ -281,6 +316,21 @@ static bool attach_lost_locks(const struct handles *handles, const struct btf *b
 	if (attach(&code, BPF_PROG_TYPE_KPROBE, 0, &link) >= 0)
 		return true;
 	log_warn("attach a BPF program to %s", function[0]);
+	return false;
+}
+
+static bool attach_udp_limit(const struct meters *meters, int tree)
+{
+	struct code code = {0};
+	union bpf_attr link;
+
+	write_send(&code, meters);
+	memset(&link, 0, sizeof(link));
+	link.link_create.attach_type = BPF_CGROUP_INET_EGRESS;
+	link.link_create.target_fd = (uint32_t)tree;
+	if (attach(&code, BPF_PROG_TYPE_CGROUP_SKB, 0, &link) >= 0)
+		return true;
+	log_warn("attach a BPF program to the cgroup of all services");
 	return false;
 }
 
@@ -309,19 +359,20 @@ static uint32_t objects_max(void)
 	return fit < OBJECTS_MAX ? (uint32_t)fit : OBJECTS_MAX;
 }
 
-int handles_load(struct handles *handles, uint32_t cgroups_max)
+int meters_load(struct meters *meters, int tree, uint32_t cgroups_max)
 {
 	struct btf btf;
 
-	if (!make_map(&handles->limits, sizeof(struct handle_limits), cgroups_max) ||
-	    !make_map(&handles->owners, sizeof(uint64_t), objects_max()) ||
-	    !make_map(&handles->counts, sizeof(struct handle_counts), cgroups_max))
+	if (!make_map(&meters->limits, sizeof(struct meter_limits), cgroups_max) ||
+	    !make_map(&meters->owners, sizeof(uint64_t), objects_max()) ||
+	    !make_map(&meters->counts, sizeof(struct meter_counts), cgroups_max))
 		return -1;
 	if (btf_read(&btf, BTF_KERNEL) < 0) {
 		log_warn("read " BTF_KERNEL);
 		return -1;
 	}
-	const bool attached = attach_limits(handles, &btf) && attach_lost_locks(handles, &btf);
+	const bool attached = attach_limits(meters, &btf) && attach_udp_limit(meters, tree) &&
+			      attach_lost_locks(meters, &btf);
 	btf_free(&btf);
 	return attached ? 0 : -1;
 }
@@ -339,39 +390,39 @@ static int on_map(int command, int map, const uint64_t *cgroup, void *value, uin
 	return bpf_call(command, &request);
 }
 
-void handles_limit(const struct handles *handles, uint64_t cgroup, struct handle_limits limits)
+void meters_limit(const struct meters *meters, uint64_t cgroup, struct meter_limits limits)
 {
-	struct handle_counts none = {0};
+	struct meter_counts none = {0};
 
-	if (handles->counts < 0)
+	if (meters->counts < 0)
 		return;
-	if ((on_map(BPF_MAP_UPDATE_ELEM, handles->counts, &cgroup, &none, BPF_NOEXIST) < 0 &&
+	if ((on_map(BPF_MAP_UPDATE_ELEM, meters->counts, &cgroup, &none, BPF_NOEXIST) < 0 &&
 	     errno != EEXIST) ||
-	    on_map(BPF_MAP_UPDATE_ELEM, handles->limits, &cgroup, &limits, BPF_ANY) < 0)
+	    on_map(BPF_MAP_UPDATE_ELEM, meters->limits, &cgroup, &limits, BPF_ANY) < 0)
 		log_warn("limit the open files of cgroup %llu", (unsigned long long)cgroup);
 }
 
-struct handle_counts handles_read(const struct handles *handles, uint64_t cgroup)
+struct meter_counts meters_read(const struct meters *meters, uint64_t cgroup)
 {
-	struct handle_counts counts = {0};
+	struct meter_counts counts = {0};
 
-	on_map(BPF_MAP_LOOKUP_ELEM, handles->counts, &cgroup, &counts, 0);
+	on_map(BPF_MAP_LOOKUP_ELEM, meters->counts, &cgroup, &counts, 0);
 	return counts;
 }
 
-void handles_keep(const struct handles *handles, const uint64_t *cgroups, size_t count)
+void meters_keep(const struct meters *meters, const uint64_t *cgroups, size_t count)
 {
 	uint64_t next = 0;
 
-	for (int end = on_map(BPF_MAP_GET_NEXT_KEY, handles->counts, NULL, &next, 0); !end;) {
+	for (int end = on_map(BPF_MAP_GET_NEXT_KEY, meters->counts, NULL, &next, 0); !end;) {
 		const uint64_t cgroup = next;
 		size_t i = 0;
-		end = on_map(BPF_MAP_GET_NEXT_KEY, handles->counts, &cgroup, &next, 0);
+		end = on_map(BPF_MAP_GET_NEXT_KEY, meters->counts, &cgroup, &next, 0);
 		while (i < count && cgroups[i] != cgroup)
 			i++;
 		if (i < count)
 			continue;
-		on_map(BPF_MAP_DELETE_ELEM, handles->limits, &cgroup, NULL, 0);
-		on_map(BPF_MAP_DELETE_ELEM, handles->counts, &cgroup, NULL, 0);
+		on_map(BPF_MAP_DELETE_ELEM, meters->limits, &cgroup, NULL, 0);
+		on_map(BPF_MAP_DELETE_ELEM, meters->counts, &cgroup, NULL, 0);
 	}
 }
