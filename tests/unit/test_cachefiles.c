@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* What the kernel does at "cull NAME", and tells of how much room there is: it wants `wanted` files
@@ -50,6 +51,10 @@ static long stats;
 #include "services/nfs/share/cull.c"
 #undef write
 #undef read
+
+#define statvfs(path, disk) (*(disk) = (struct statvfs){0}, 0) /* it is full */
+#undef fstatat
+#include "services/nfs/share/volumes.c"
 
 static uint8_t head[4096];
 
@@ -195,6 +200,56 @@ static void a_large_cache_takes_few_walks_and_holds_up_no_stop(void **state)
 	assert_int_equal(tree_remove(AT_FDCWD, top), 0);
 }
 
+static void fill_volume(const char *top, const char *volume, int files, time_t used_s)
+{
+	const struct timespec times[2] = {{.tv_sec = used_s}, {.tv_sec = used_s}};
+	char path[100];
+
+	snprintf(path, sizeof(path), "%s/cache/%s", top, volume);
+	assert_int_equal(mkdir(path, 0700), 0);
+	for (int i = 0; i < files; i++) {
+		snprintf(path, sizeof(path), "%s/cache/%s/%d", top, volume, i);
+		close(creat(path, 0600));
+		assert_int_equal(utimensat(AT_FDCWD, path, times, 0), 0);
+	}
+}
+
+static unsigned long files_of(const char *top, const char *volume)
+{
+	struct tree_count count = {0};
+	char path[100];
+
+	snprintf(path, sizeof(path), "%s/cache/%s", top, volume);
+	const int fd = tree_open(AT_FDCWD, path);
+	assert_int_equal(tree_close(fd, tree_measure(fd, &count)), 0);
+	return count.files;
+}
+
+/* One site read its backups, and all of its neighbours' files were then older. */
+static void a_site_with_more_than_half_loses_its_own_files(void **state)
+{
+	enum { DAY_S = 86400, TODAY_S = 100 * DAY_S };
+	char top[] = "/tmp/test-cull-XXXXXX";
+	(void)state;
+
+	assert_non_null(mkdtemp(top));
+	fill_cache(top, 0);
+	fill_volume(top, "removed", 10, TODAY_S - 30 * DAY_S);
+	fill_volume(top, "quiet", 40, TODAY_S - DAY_S);
+	fill_volume(top, "large", 100, TODAY_S);
+	kernel.in_use = 0;
+	kernel.wanted = 70;
+	assert_true(cachefiles_cull(-1, -1, top));
+	assert_int_equal(files_of(top, "removed"), 0);
+	assert_int_equal(files_of(top, "quiet"), 40);
+	assert_int_equal(files_of(top, "large"), 40);
+
+	kernel.wanted = 10;
+	assert_true(cachefiles_cull(-1, -1, top));
+	assert_int_equal(files_of(top, "quiet"), 30);
+	assert_int_equal(tree_remove(AT_FDCWD, top), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -204,6 +259,7 @@ int main(void)
 		cmocka_unit_test_setup(too_little_read_is_not_ours, blank),
 		cmocka_unit_test(the_kernel_asks_for_room_in_its_state_line),
 		cmocka_unit_test(who_is_in_use_does_not_keep_the_others),
+		cmocka_unit_test(a_site_with_more_than_half_loses_its_own_files),
 		cmocka_unit_test(a_large_cache_takes_few_walks_and_holds_up_no_stop),
 	};
 

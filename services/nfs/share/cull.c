@@ -6,6 +6,9 @@
  * seems old: there may be more of them than a walk keeps.)
  *
  * A walk keeps a fixed share of the files, so the number of walks does not grow with the cache.
+ *
+ * A site with more than half of the cache loses its own files first. Otherwise it could push out
+ * all of its neighbours' by reading a large file.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -20,14 +23,16 @@
 #include <unistd.h>
 
 #include "services/nfs/share/cachefiles.h"
+#include "services/nfs/share/volumes.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
-#define BATCH_MIN   64	 /* files culled a walk */
-#define BATCH_SHARE 64	 /* … or one of so many: about 6 bytes of memory for each cached file */
-#define STOP_FILES  1024 /* between two looks for a stop signal */
-#define DEPTH_MAX   8	 /* the kernel's tree: cache/VOLUME/@XX/FILE */
-#define STATE_MAX   512
+#define BATCH_MIN     64   /* files culled a walk */
+#define BATCH_SHARE   64   /* … or one of so many: about 6 bytes of memory for each cached file */
+#define STOP_FILES    1024 /* between two looks for a stop signal */
+#define DEPTH_MAX     8	   /* the kernel's tree: cache/VOLUME/@XX/FILE */
+#define STATE_MAX     512
+#define LARGE_OLDER_S (7 * 86400) /* not for ever: the files of a removed site must go too */
 
 /* Of many files that were used in the same moment each has its own. */
 struct age {
@@ -101,6 +106,8 @@ static bool must_stop(const struct batch *batch)
 struct walk {
 	struct batch *batch;
 	const char *directory; /* the path of the directory that is being read */
+	const char *large;     /* the name of the volume with more than half, or "" */
+	time_t older_s;	       /* the files count as so much older */
 };
 
 static int visit(void *owner, int fd, const char *name, int depth)
@@ -115,9 +122,13 @@ static int visit(void *owner, int fd, const char *name, int depth)
 	if (length < 0 || (size_t)length >= sizeof(path) ||
 	    fstatat(fd, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
 		return 0;
-	if (S_ISDIR(status.st_mode) && depth < DEPTH_MAX)
-		return tree_walk_below(fd, name, depth, &(struct walk){walk->batch, path}, visit) >
-		       0;
+	if (S_ISDIR(status.st_mode) && depth < DEPTH_MAX) {
+		const time_t older_s =
+			strcmp(name, walk->large) == 0 ? LARGE_OLDER_S : walk->older_s;
+		struct walk below = {walk->batch, path, "", older_s};
+		return tree_walk_below(fd, name, depth, &below, visit) > 0;
+	}
+	status.st_atim.tv_sec -= walk->older_s;
 	if (S_ISREG(status.st_mode))
 		consider(walk->batch, path, (struct age){status.st_atim, status.st_ino});
 	return 0;
@@ -153,12 +164,14 @@ static bool still_wants_room(int device)
 
 bool cachefiles_cull(int device, int stop, const char *directory)
 {
-	struct batch batch = {.stop = stop};
-	char top[PATH_MAX];
+	struct batch batch = {.after.used.tv_sec = -LARGE_OLDER_S, .stop = stop};
+	char top[PATH_MAX], large[NAME_MAX + 1] = "";
 	size_t culled = 0;
 	bool wanted = true;
 
 	snprintf(top, sizeof(top), "%s/cache", directory);
+	if (volumes_find_large(top, stop, large))
+		log_info("%s has more than half of the cache: culling its files first", large);
 	do {
 		batch = (struct batch){.after = batch.after,
 				       .most = MAX(BATCH_MIN, batch.seen / BATCH_SHARE),
@@ -168,7 +181,7 @@ bool cachefiles_cull(int device, int stop, const char *directory)
 			log_warn("cull");
 			break;
 		}
-		tree_walk_below(AT_FDCWD, top, -1, &(struct walk){&batch, top}, visit);
+		tree_walk_below(AT_FDCWD, top, -1, &(struct walk){&batch, top, large, 0}, visit);
 		trim(&batch, batch.most);
 		for (size_t i = 0; i < batch.count && wanted && !must_stop(&batch); i++) {
 			batch.after = batch.oldest[i].age;
