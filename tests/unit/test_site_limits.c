@@ -6,6 +6,10 @@
 
 #include <cmocka.h>
 
+#include <string.h>
+#include <sys/sysmacros.h>
+
+#include "services/php/php-cgi/mount_usage.h"
 #include "services/php/php-cgi/usage.h"
 
 #define STEP_MS 5000
@@ -124,6 +128,92 @@ static void only_long_computing_is_an_alarm(void **state)
 			    "site-limit: a.example uses all its 50% of a processor (key cpu)");
 }
 
+static void an_alarm_about_open_files_ends_with_a_new_limit(void **state)
+{
+	(void)state;
+	sample.meters_max.most[METER_FILES] = sample.locks = 256;
+	assert_string_equal(after(STEP_MS, 0), "");
+	assert_false(usage_has_too_many_locks(&usage));
+	sample.meters.refused[METER_FILES] = 1;
+	sample.locks++;
+	after(STEP_MS, 0);
+	assert_true(usage_has_too_many_locks(&usage));
+	sample.locks = 0;
+	assert_string_equal(after(USAGE_ALARM_MS - STEP_MS, 0),
+			    "site-limit: a.example ran out of its 256 open files (key open-files); "
+			    "a.example was killed for more than 256 file locks (key open-files)");
+	sample.meters.refused[METER_FILES]++;
+	assert_string_not_equal(after(STEP_MS, 0), "");
+	sample.meters_max.most[METER_FILES] = 1000;
+	assert_string_equal(after(STEP_MS, 0), "");
+}
+
+static const char *after_requests(uint64_t ms, uint64_t at_once)
+{
+	const char *text = "";
+
+	for (uint64_t passed = 0; passed < ms; passed += STEP_MS) {
+		sample.waited_ms += at_once * STEP_MS;
+		text = after(STEP_MS, 0);
+	}
+	return text;
+}
+
+/* After a takeover, the whole wait of each site's requests is counted in one reading. */
+static void only_many_requests_for_a_long_time_are_an_alarm(void **state)
+{
+	(void)state;
+	assert_string_equal(after_requests(STEP_MS, 1000), "");
+	assert_string_equal(after_requests(2 * USAGE_BUSY_MS, USAGE_REQUESTS - 1), "");
+	assert_string_equal(after_requests(USAGE_BUSY_MS, USAGE_REQUESTS),
+			    "site-limit: a.example keeps 16 or more requests at its file server "
+			    "(keys workers, processes)");
+	sample.waited_ms = 0; /* it was remounted */
+	assert_string_equal(after(STEP_MS, 0), "");
+}
+
+static void parse(void (*read)(FILE *, struct mount_usage *, size_t), char *text,
+		  struct mount_usage mount[2])
+{
+	FILE *table = fmemopen(text, strlen(text), "r");
+
+	read(table, mount, 2);
+	fclose(table);
+}
+
+static void a_site_is_charged_only_for_its_own_mount(void **state)
+{
+	char mounts[] = "40 1 0:41 / /srv/a.example rw master:3 - nfs4 10.0.0.1:/a.example rw\n"
+			"41 1 0:42 / /srv/a.example.org rw - nfs4 10.0.0.1:/a.example.org rw\n"
+			"42 1 8:1 /b /srv/b.example rw - ext4 /dev/sda1 rw\n";
+	char locks[] = "1: FLOCK  ADVISORY  WRITE 700 00:29:12 0 EOF\n"
+		       "1: -> FLOCK  ADVISORY  WRITE 701 00:29:12 0 EOF\n"
+		       "2: OFDLCK ADVISORY  READ -1 00:29:13 2 2\n"
+		       "3: POSIX  ADVISORY  WRITE 702 00:2a:12 0 EOF\n"
+		       "4: POSIX  ADVISORY  WRITE 703 08:01:12 0 EOF\n";
+	char requests[] =
+		"device 10.0.0.1:/a.example mounted on /srv/a.example with fstype nfs4\n"
+		"\tevents:\t1 2 3 4 5 6 7 8 9\n"
+		"\tbytes:\t1 2 3 4 500 600 7 8\n"
+		"\tRPC iostats version: 1.1  p/v: 100003/4 (nfs)\n"
+		"\txprt:\ttcp 1 2 3 4 5 6 7 8 9\n"
+		"\t        READ: 1 2 3 4 5 6 70 8 9\n"
+		"\tOPEN_DOWNGRADE: 1 2 3 4 5 6 700 8 9\n"
+		"device 10.0.0.1:/a.example.org mounted on /srv/a.example.org with fstype nfs4\n"
+		"\t        READ: 1 2 3 4 5 6 7000 8 9\n";
+	struct mount_usage mount[] = {{.site = "a.example"}, {.site = "b.example"}};
+
+	(void)state;
+	parse(mount_usage_read_devices, mounts, mount);
+	parse(mount_usage_read_locks, locks, mount);
+	parse(mount_usage_read_requests, requests, mount);
+	assert_int_equal(mount[0].device, makedev(0, 41));
+	assert_int_equal(mount[0].locks, 2);
+	assert_int_equal(mount[0].bytes, 1100);
+	assert_int_equal(mount[0].waited_ms, 770);
+	assert_int_equal(mount[1].device | mount[1].locks | mount[1].waited_ms, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -132,6 +222,9 @@ int main(void)
 		cmocka_unit_test_setup(a_site_that_only_reloads_its_code_is_killed_once, setup),
 		cmocka_unit_test_setup(a_site_that_is_slow_for_another_reason_is_not_killed, setup),
 		cmocka_unit_test_setup(only_long_computing_is_an_alarm, setup),
+		cmocka_unit_test_setup(an_alarm_about_open_files_ends_with_a_new_limit, setup),
+		cmocka_unit_test_setup(only_many_requests_for_a_long_time_are_an_alarm, setup),
+		cmocka_unit_test(a_site_is_charged_only_for_its_own_mount),
 	};
 
 	return cmocka_run_group_tests_name("site limits", tests, NULL, NULL);

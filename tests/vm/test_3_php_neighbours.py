@@ -123,6 +123,20 @@ def test_socket_buffers_count_as_its_memory(cluster):
         assert int(cluster.read("php2", f"/proc/sys/{name}").split()[0]) >= 1 << 28, "one site could reach the machine's limit"
 
 
+def test_a_page_can_open_only_so_many_files(cluster):
+    """As test_open_files.py, but in the shipped sandboxes. The page's own script may be open too."""
+    assert cluster.fcgi("php1", "greedy.php", do="files") in (255, 256)
+    wait_named(cluster, "php1", "256 open files", "key open-files")
+    assert "does not count" not in cluster.do("php1", "why")
+    assert 'file_bytes_per_second{site="a.example"}' in cluster.read("php1", "/run/metrics-site-limits/node"), "it must see the sites' mounts"
+
+
+def test_no_node_tracks_connections(cluster):
+    """The table would be one for all sites and clients."""
+    for node in NODES:
+        assert "nf_conntrack" not in cluster.read(node, "/proc/modules")
+
+
 def test_one_busy_page_of_the_neighbour_gets_as_much_processor_time_as_all_of_its_own(cluster, measured):
     def used():
         return [int(cluster.read("php1", SLICE.format(site, "cpu.stat")).split()[1]) for site in ("a.example", "b.example")]

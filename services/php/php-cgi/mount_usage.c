@@ -27,9 +27,9 @@ static uint64_t number_at(const char *line, int index)
 static dev_t parse_device(const char *word, int base)
 {
 	char *end;
-	const unsigned long high = strtoul(word, &end, base);
+	const unsigned high = (unsigned)strtoul(word, &end, base);
 
-	return *end == ':' ? makedev(high, strtoul(end + 1, NULL, base)) : 0;
+	return *end == ':' ? makedev(high, (unsigned)strtoul(end + 1, NULL, base)) : 0;
 }
 
 static struct mount_usage *find_mount(const char *path, struct mount_usage *usage, size_t count)

@@ -39,6 +39,13 @@ function fill_sockets(): int
 	return count($kept);
 }
 
+function open_files(): int
+{
+	for ($kept = []; count($kept) < 1000 && $file = fopen(__FILE__, 'r');)
+		$kept[] = $file;
+	return count($kept);
+}
+
 function spin(int $seconds): bool
 {
 	for ($end = time() + $seconds; time() < $end;)
@@ -71,6 +78,7 @@ echo json_encode(match ($_GET['do']) {
 	'thrash' => thrash(),
 	'tmp' => fill_tmp(),
 	'sockets' => fill_sockets(),
+	'files' => open_files(),
 	'spin' => spin((int)$_GET['s']),
 	'save' => save($_GET['name'], (int)$_GET['kib']),
 }), "\n";
