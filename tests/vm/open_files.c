@@ -75,7 +75,7 @@ static void start_site_limits(void)
 	need(bind(notifications, (const void *)&address, sizeof(address)) == 0, "bind");
 	if (fork() == 0) {
 		join("site-limits");
-		execle("/supervisor", "supervisor", "worker", "site-limits", NULL,
+		execle("/supervisor", "supervisor", "worker", "site-limits", "meters", NULL,
 		       (char *[]){"SUPERVISOR_CONFIG=/", "SUPERVISOR_NODE=php1",
 				  "NOTIFY_SOCKET=/notify", NULL});
 		need(0, "run site-limits");
@@ -213,11 +213,13 @@ static void take_one_socket(void)
 }
 
 /* The kernel frees a UDP socket a moment after it is closed. */
-static void await_a_socket(void)
+static int await_a_socket(void)
 {
-	while (open_socket(SOCK_DGRAM) < 0)
+	int udp;
+
+	while ((udp = socket(AF_INET, SOCK_DGRAM, 0)) < 0)
 		usleep(10000);
-	printf("a socket");
+	return udp;
 }
 
 /* Nobody listens. A packet of 60 KiB counts as 61, so that a slow machine reaches the limit too. */
@@ -231,7 +233,7 @@ static bool send_packet(int udp)
 
 static void flood(void)
 {
-	const int udp = socket(AF_INET, SOCK_DGRAM, 0);
+	const int udp = await_a_socket();
 	int count = 0;
 
 	while (count < PLENTY && send_packet(udp))
@@ -264,7 +266,6 @@ static void limit_sockets(void)
 	end(run("b.example", "sockets", take_sockets));
 	await_notification("sockets (key");
 	end(holder);
-	end(run("a.example", "sockets-afterwards", await_a_socket));
 }
 
 static void limit_files(void)
@@ -286,7 +287,13 @@ static void limit_locks(void)
 	const pid_t neighbour = run("b.example", "locks", lock_256);
 	const pid_t first = run("a.example", "locks", lock_256);
 
-	run("a.example", "one-more", lock_one);
+	if (fork() == 0) { /* it may be killed before it could say that it is done */
+		join("slice=a.example/one-more");
+		need(chdir("/srv/a.example") == 0, "chdir");
+		lock_one();
+		for (;;)
+			pause();
+	}
 	await_notification("file locks");
 	need(waitpid(first, NULL, 0) == first, "wait");
 	printf("the neighbour %s\n", waitpid(neighbour, NULL, WNOHANG) == 0 ? "lives" : "is dead");
@@ -321,8 +328,8 @@ int main(void)
 	add_site("b.example");
 	start_site_limits();
 	limit_files();
-	limit_udp();
 	limit_sockets();
+	limit_udp();
 	limit_locks();
 	lose_a_lock();
 	printf("END\n");

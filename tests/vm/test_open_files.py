@@ -66,7 +66,7 @@ def test_the_files_of_killed_processes_are_given_back(said):
 
 def test_a_site_cannot_take_the_ports_of_its_node(said):
     assert "a.example sockets: 200 sockets" in said and "a.example one-socket: No file descriptors available" in said
-    assert "b.example sockets: 600 sockets" in said and "a.example sockets-afterwards: a socket" in said
+    assert "b.example sockets: 600 sockets" in said
     assert "a.example ran out of its 200 sockets (key sockets)" in first_alarm(said, "sockets (key")
     assert not any("b.example ran out of its 2048" in line for line in said)
 

@@ -2,7 +2,9 @@
  * Raises an alarm that names each site at one of its limits on this node. Sets the limits that
  * cgroups lack (meters.h). Kills a site that is stuck at its memory limit, or has too many locks.
  *
- *   supervisor worker site-limits
+ *   supervisor worker site-limits [meters]
+ *
+ * Users' copies of the older service file lack the word. Their sandbox allows no meters.
  *
  * A site's services share a slice (src/process/cgroup.h) that has the site's name. This file reads
  * the slices' counters; usage.h decides what they mean.
@@ -42,10 +44,10 @@
 #define FULL_WITH_LESS	   10 /* a tenth is free */
 
 #define INCOMPLETE \
-	"site-limit: this kernel does not count the sites' files and sockets (log site-limits)"
+	"site-limit: this node does not count the sites' files and sockets (log site-limits)"
 
 struct node {
-	struct worker_context context;
+	struct worker_context context; /* empty without meters */
 	struct meters meters;
 	DIR *tree;	 /* the cgroup of all services */
 	int new_cgroups; /* inotify(7) of it */
@@ -199,7 +201,8 @@ static unsigned processors(void)
 /* All zero for a slice that is not a site's. */
 static struct meter_limits limit_slice(const struct node *node, const char *name, uint64_t cgroup)
 {
-	const struct cluster_share *site = cluster_find_share(node->context.cluster, name);
+	const struct cluster *cluster = node->context.cluster;
+	const struct cluster_share *site = cluster ? cluster_find_share(cluster, name) : NULL;
 	struct meter_limits limits = {0};
 	struct sysinfo machine = {0};
 
@@ -284,7 +287,7 @@ static void read_mounts(struct sites *now)
 /* Its index in `sites`, or -1. */
 static ssize_t find_site(const struct sites *sites, const char *name)
 {
-	for (size_t i = 0; sites && i < sites->count; i++)
+	for (size_t i = 0; i < sites->count; i++)
 		if (strcmp(sites->site[i].name, name) == 0)
 			return (ssize_t)i;
 	return -1;
@@ -295,7 +298,7 @@ static void read_site(const struct node *node, const struct sites *before, struc
 {
 	struct site *site = &now->site[i];
 	const struct mount_usage *mount = &now->mount[i];
-	const ssize_t old = find_site(before, site->name);
+	const ssize_t old = before ? find_site(before, site->name) : -1;
 	struct largest largest = {0};
 	char name[CGROUP_NAME_BYTES];
 
@@ -351,6 +354,18 @@ static void drop_bpf_capabilities(void)
 	cap_free(capabilities);
 }
 
+/* False: some are missing. */
+static bool start_meters(struct node *node)
+{
+	/* Their hooks are for the whole kernel. A machine without NFS is no php node, but a test's. */
+	const bool complete = access("/sys/module/nfsv4", F_OK) < 0 ||
+			      meters_load(&node->meters, dirfd(node->tree), 2 * SITES_MAX) == 0;
+
+	drop_bpf_capabilities();
+	worker_load(&node->context);
+	return complete;
+}
+
 static void open_tree(struct node *node)
 {
 	const int tree = cgroup_open_parent();
@@ -388,17 +403,15 @@ int site_limits_worker(int argc, char **argv)
 	struct sites *before = &readings[0], *now = &readings[1];
 	struct node node = {.meters = METERS_NONE, .reload_signal = worker_reload_signal()};
 
-	(void)argv;
-	if (argc != 1) {
-		log_warnx("expected no arguments");
+	if (argc > 2 || (argc == 2 && strcmp(argv[1], "meters") != 0)) {
+		log_warnx("usage: site-limits [meters]");
 		return 2;
 	}
+	if (argc == 1)
+		log_warnx("its service file is of an older release: compare it with the built-in "
+			  "one");
 	open_tree(&node);
-	/* Its hooks are for the whole kernel. A machine without NFS is no php node, but a test's. */
-	const bool complete = access("/sys/module/nfsv4", F_OK) < 0 ||
-			      meters_load(&node.meters, dirfd(node.tree), 2 * SITES_MAX) == 0;
-	drop_bpf_capabilities();
-	worker_load(&node.context);
+	const bool complete = argc == 2 && start_meters(&node);
 	read_sites(&node, NULL, before);
 	worker_ready();
 	for (;; wait_for_next_reading(&node)) {
