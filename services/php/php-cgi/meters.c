@@ -382,6 +382,8 @@ static int on_map(int command, int map, const uint64_t *cgroup, void *value, uin
 {
 	union bpf_attr request;
 
+	if (map < 0) /* the sandbox may forbid the call then */
+		return -1;
 	memset(&request, 0, sizeof(request));
 	request.map_fd = (uint32_t)map;
 	request.key = (uintptr_t)cgroup;
