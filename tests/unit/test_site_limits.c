@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include <string.h>
-#include <sys/sysmacros.h>
 
 #include "services/php/php-cgi/mount_usage.h"
 #include "services/php/php-cgi/usage.h"
@@ -131,17 +130,12 @@ static void only_long_computing_is_an_alarm(void **state)
 static void an_alarm_about_open_files_ends_with_a_new_limit(void **state)
 {
 	(void)state;
-	sample.meters_max.most[METER_FILES] = sample.locks = 256;
+	sample.meters_max.most[METER_FILES] = 256;
 	assert_string_equal(after(STEP_MS, 0), "");
-	assert_false(usage_has_too_many_locks(&usage));
 	sample.meters.refused[METER_FILES] = 1;
-	sample.locks++;
-	after(STEP_MS, 0);
-	assert_true(usage_has_too_many_locks(&usage));
-	sample.locks = 0;
-	assert_string_equal(after(USAGE_ALARM_MS - STEP_MS, 0),
-			    "site-limit: a.example ran out of its 256 open files (key open-files); "
-			    "a.example was killed for more than 256 file locks (key open-files)");
+	assert_string_equal(after(USAGE_ALARM_MS, 0),
+			    "site-limit: a.example ran out of its 256 open files (key open-files)");
+	assert_string_equal(after(STEP_MS, 0), "");
 	sample.meters.refused[METER_FILES]++;
 	assert_string_not_equal(after(STEP_MS, 0), "");
 	sample.meters_max.most[METER_FILES] = 1000;
@@ -172,25 +166,8 @@ static void only_many_requests_for_a_long_time_are_an_alarm(void **state)
 	assert_string_equal(after(STEP_MS, 0), "");
 }
 
-static void parse(void (*read)(FILE *, struct mount_usage *, size_t), char *text,
-		  struct mount_usage mount[2])
-{
-	FILE *table = fmemopen(text, strlen(text), "r");
-
-	read(table, mount, 2);
-	fclose(table);
-}
-
 static void a_site_is_charged_only_for_its_own_mount(void **state)
 {
-	char mounts[] = "40 1 0:41 / /srv/a.example rw master:3 - nfs4 10.0.0.1:/a.example rw\n"
-			"41 1 0:42 / /srv/a.example.org rw - nfs4 10.0.0.1:/a.example.org rw\n"
-			"42 1 8:1 /b /srv/b.example rw - ext4 /dev/sda1 rw\n";
-	char locks[] = "1: FLOCK  ADVISORY  WRITE 700 00:29:12 0 EOF\n"
-		       "1: -> FLOCK  ADVISORY  WRITE 701 00:29:12 0 EOF\n"
-		       "2: OFDLCK ADVISORY  READ -1 00:29:13 2 2\n"
-		       "3: POSIX  ADVISORY  WRITE 702 00:2a:12 0 EOF\n"
-		       "4: POSIX  ADVISORY  WRITE 703 08:01:12 0 EOF\n";
 	char requests[] =
 		"device 10.0.0.1:/a.example mounted on /srv/a.example with fstype nfs4\n"
 		"\tevents:\t1 2 3 4 5 6 7 8 9\n"
@@ -202,16 +179,14 @@ static void a_site_is_charged_only_for_its_own_mount(void **state)
 		"device 10.0.0.1:/a.example.org mounted on /srv/a.example.org with fstype nfs4\n"
 		"\t        READ: 1 2 3 4 5 6 7000 8 9\n";
 	struct mount_usage mount[] = {{.site = "a.example"}, {.site = "b.example"}};
+	FILE *table = fmemopen(requests, strlen(requests), "r");
 
 	(void)state;
-	parse(mount_usage_read_devices, mounts, mount);
-	parse(mount_usage_read_locks, locks, mount);
-	parse(mount_usage_read_requests, requests, mount);
-	assert_int_equal(mount[0].device, makedev(0, 41));
-	assert_int_equal(mount[0].locks, 2);
+	mount_usage_read(table, mount, 2);
+	fclose(table);
 	assert_int_equal(mount[0].bytes, 1100);
 	assert_int_equal(mount[0].waited_ms, 770);
-	assert_int_equal(mount[1].device | mount[1].locks | mount[1].waited_ms, 0);
+	assert_true(mount[0].found && !mount[1].found);
 }
 
 int main(void)

@@ -162,24 +162,40 @@ static void open_and_close(void)
 		need(close(open_another()) == 0, "open and close");
 }
 
-static void lock_ranges(int count)
+static bool set_range(int file, short type, int start, int length)
 {
-	const int file = open_another();
-
-	for (int i = 0; i < count; i++)
-		need(fcntl(file, F_OFD_SETLK,
-			   &(struct flock){.l_type = F_WRLCK, .l_start = 2 * i, .l_len = 1}) == 0,
-		     "lock");
-}
-
-static void lock_256(void)
-{
-	lock_ranges(256);
+	return fcntl(file, F_OFD_SETLK,
+		     &(struct flock){.l_type = type, .l_start = start, .l_len = length}) == 0;
 }
 
 static void lock_one(void)
 {
-	lock_ranges(1);
+	need(set_range(open_another(), F_WRLCK, 0, 1), "lock");
+}
+
+/* In two files, after many that merge or are unlocked. */
+static void lock_all(void)
+{
+	const int file[] = {open_another(), open_another()};
+	int count = 0;
+
+	for (int i = 0; i < PLENTY; i++)
+		need(set_range(file[0], F_WRLCK, i, 1), "lock the next byte");
+	need(set_range(file[0], F_UNLCK, 0, 0), "unlock");
+	while (count < PLENTY && set_range(file[count % 2], F_WRLCK, 2 * count, 1))
+		count++;
+	printf("%d locks, %s", count, strerror(errno));
+}
+
+static void split_a_lock(void)
+{
+	const int file = open_another();
+	int count = 1;
+
+	need(set_range(file, F_WRLCK, 0, 0), "lock");
+	while (count < PLENTY && set_range(file, F_UNLCK, 2 * count, 1))
+		count++;
+	printf("%d locks", count);
 }
 
 static void open_one(void)
@@ -284,20 +300,14 @@ static void limit_files(void)
 
 static void limit_locks(void)
 {
-	const pid_t neighbour = run("b.example", "locks", lock_256);
-	const pid_t first = run("a.example", "locks", lock_256);
+	const pid_t holders[] = {run("a.example", "one-lock", lock_one),
+				 run("a.example", "locks", lock_all)};
 
-	if (fork() == 0) { /* it may be killed before it could say that it is done */
-		join("slice=a.example/one-more");
-		need(chdir("/srv/a.example") == 0, "chdir");
-		lock_one();
-		for (;;)
-			pause();
-	}
-	await_notification("file locks");
-	need(waitpid(first, NULL, 0) == first, "wait");
-	printf("the neighbour %s\n", waitpid(neighbour, NULL, WNOHANG) == 0 ? "lives" : "is dead");
-	end(neighbour);
+	await_notification("byte-range locks");
+	end(run("b.example", "locks", lock_all));
+	end(holders[0]);
+	end(holders[1]);
+	end(run("a.example", "split", split_a_lock));
 }
 
 /* The server forgets its client, as it does one that was cut off. */

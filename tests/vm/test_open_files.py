@@ -75,12 +75,14 @@ def test_a_flood_of_udp_is_dropped(said):
     flood = next(line for line in said if line.startswith("a.example flood: Operation not permitted after "))
     assert int(flood.split()[-2]) >= 800 // 61
     alarm = first_alarm(said, "UDP")
-    assert "a.example sent more than its 800 UDP packets a second (key sockets)" in alarm and "b.example sent" not in alarm
+    assert "a.example ran out of its 800 UDP packets a second (key sockets)" in alarm and alarm.count("UDP") == 1
 
 
-def test_a_site_with_too_many_byte_range_locks_is_killed(said):
-    assert "a.example was killed for more than 256 file locks (key open-files)" in first_alarm(said, "killed")
-    assert "the neighbour lives" in said and not any("b.example was killed" in line for line in said)
+def test_byte_range_locks_are_limited_and_given_back(said):
+    assert "a.example locks: 255 locks, No locks available" in said and "b.example locks: 300 locks, No locks available" in said
+    assert f"a.example split: {256 + 64} locks" in said
+    alarm = first_alarm(said, "byte-range")
+    assert "a.example ran out of its 256 byte-range locks (key open-files)" in alarm and alarm.count("byte-range") == 1
 
 
 def test_a_lost_lock_is_an_alarm_that_names_its_site(said):

@@ -153,8 +153,9 @@ const struct key php_keys[] = {
 	 "to 16384",
 	 0, KIND_NUMBER, .at = AT(processes), .least = 2 * WORKERS_MAX, .most = 16384},
 	{"open-files", "automatic",
-	 "limit of the site's open files on each php node, and of its file locks, 128 to 16384", 0,
-	 KIND_NUMBER, .at = AT(open_files), .least = 128, .most = 16384},
+	 "limit of the site's open files on each php node, and of its byte-range locks, 128 to "
+	 "16384",
+	 0, KIND_NUMBER, .at = AT(open_files), .least = 128, .most = 16384},
 	{"sockets", "`2048`",
 	 "limit of the site's network sockets on each php node, and a quarter of its UDP packets a "
 	 "second, 128 to 16384",

@@ -1,6 +1,7 @@
 #include "services/php/php-cgi/meters.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,8 +15,9 @@
 #include "src/kernel/btf.h"
 
 #define CGROUP_DEPTH_MAX 16
+#define UNLOCK_MARGIN	 64 /* processes that pass the check at once can exceed the limit */
 #define SECOND_NS	 1000000000
-#define OBJECT_BYTES	 16384	   /* of the machine's memory for each entry of `owners` */
+#define OBJECT_BYTES	 16384	   /* of the machine's memory for each entry of `objects` */
 #define OBJECTS_MAX	 (1 << 18) /* 20 MiB when it is full */
 
 #if defined(__x86_64__)
@@ -25,16 +27,18 @@
 #endif
 
 /* A jump names a label, and resolve_labels() turns that into a distance. */
-enum label { COUNT, NEXT_LEVEL, REFUSE, ALLOW, LABELS };
+enum label { COUNT, NEXT_LEVEL, NEXT_LOCK, COMPARE, REFUSE, ALLOW, LABELS };
 #define LABEL_CODE		     0xff
 #define LABEL(name)		     INSN(LABEL_CODE, 0, 0, name, 0)
 #define IF(reg, test, value, label)  INSN(BPF_JMP | (test) | BPF_K, reg, 0, label, value)
 #define IF_REG(reg, test, to, label) INSN(BPF_JMP | (test) | BPF_X, reg, to, label, 0)
+#define END_LONG_LOOP(label)	     INSN(BPF_JMP | 0xe0, 0, 0, label, 0) /* may_goto, Linux 6.9 */
+#define SUBTRACT(reg, other)	     INSN(BPF_ALU64 | BPF_SUB | BPF_X, reg, other, 0, 0)
 #define DIVIDE(reg, by)		     INSN(BPF_ALU64 | BPF_DIV | BPF_K, reg, 0, 0, by)
 #define RETURN(value)		     SET(0, value), INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
 
-/* The frame: the keys of the maps. */
-enum { OBJECT = -8, CGROUP = -16 };
+/* The frame. The first two are keys of the maps. */
+enum { OBJECT = -8, CGROUP = -16, WORD = -24 };
 #define MAP_AND_KEY(map, key)                                                               \
 	INSN(BPF_LD | BPF_IMM | BPF_DW, 1, BPF_PSEUDO_MAP_FD, 0, map), INSN(0, 0, 0, 0, 0), \
 		TO_STACK(2, key)
@@ -49,13 +53,18 @@ enum { OBJECT = -8, CGROUP = -16 };
 /* To register 6: the counts of CGROUP. */
 #define FIND_COUNTS(meters) LOOK_UP((meters)->counts, CGROUP), IF(0, BPF_JEQ, 0, ALLOW), MOVE(6, 0)
 /* To CGROUP: the owner of OBJECT. */
-#define FIND_OWNER(meters)                                                                  \
-	LOOK_UP((meters)->owners, OBJECT), IF(0, BPF_JEQ, 0, ALLOW), LOAD(BPF_DW, 1, 0, 0), \
+#define FIND_OWNER(meters)                                                                   \
+	LOOK_UP((meters)->objects, OBJECT), IF(0, BPF_JEQ, 0, ALLOW), LOAD(BPF_DW, 1, 0, 0), \
 		STORE(STACK, CGROUP, 1)
+
+/* To the frame: the pointer at an address in the kernel, which is in register 3. */
+#define READ_POINTER(to, at) \
+	ADD(3, at), TO_STACK(1, to), SET(2, sizeof(uint64_t)), CALL(BPF_FUNC_probe_read_kernel)
 
 /* Where the members are in this kernel's structs. */
 struct layout {
 	int16_t file_inode, inode_mode, inode_super, super_magic, socket_sock;
+	int16_t inode_locks, locks_ranges, lock_core, core_file;
 };
 
 struct code {
@@ -88,12 +97,12 @@ static void append_charge(struct code *code, const struct meters *meters, enum m
 		FIND_LIMIT(meters, kind, MOVE(1, 7), CALL(BPF_FUNC_get_current_ancestor_cgroup_id)),
 		ADD_TO(USED_AT(kind), 1),
 		IF_REG(1, BPF_JGE, 7, REFUSE),
-		MAP_AND_KEY(meters->owners, OBJECT),
+		MAP_AND_KEY(meters->objects, OBJECT),
 		TO_STACK(3, CGROUP),
 		SET(4, BPF_NOEXIST),
 		CALL(BPF_FUNC_map_update_elem),
 		IF(0, BPF_JEQ, 0, ALLOW),
-		/* Only many sites together can fill `owners`. This one is within its limit. */
+		/* Only many sites together can fill `objects`. This one is within its limit. */
 		ADD_TO(USED_AT(kind), -1),
 		LABEL(ALLOW),
 		RETURN(0),
@@ -128,10 +137,14 @@ static void write_open(struct code *code, const struct meters *meters, const str
 static void write_socket(struct code *code, const struct meters *meters, const struct layout *at)
 {
 	const struct bpf_insn insn[] = {
-		LOAD(BPF_W, 2, 1, 4 * 8),	 IF(2, BPF_JNE, 0, ALLOW),
-		LOAD(BPF_W, 2, 1, 1 * 8),	 IF(2, BPF_JEQ, AF_INET, COUNT),
-		IF(2, BPF_JNE, AF_INET6, ALLOW), LABEL(COUNT),
-		LOAD(BPF_DW, 1, 1, 0),		 LOAD(BPF_DW, 1, 1, at->socket_sock),
+		LOAD(BPF_W, 2, 1, 4 * sizeof(uint64_t)), /* is_kernel */
+		IF(2, BPF_JNE, 0, ALLOW),
+		LOAD(BPF_W, 2, 1, 1 * sizeof(uint64_t)), /* family */
+		IF(2, BPF_JEQ, AF_INET, COUNT),
+		IF(2, BPF_JNE, AF_INET6, ALLOW),
+		LABEL(COUNT),
+		LOAD(BPF_DW, 1, 1, 0),
+		LOAD(BPF_DW, 1, 1, at->socket_sock),
 		STORE(STACK, OBJECT, 1),
 	};
 	append(code, insn, sizeof(insn));
@@ -145,7 +158,7 @@ static void write_free(struct code *code, const struct meters *meters, enum mete
 		LOAD(BPF_DW, 1, 1, 0),
 		STORE(STACK, OBJECT, 1),
 		FIND_OWNER(meters),
-		MAP_AND_KEY(meters->owners, OBJECT),
+		MAP_AND_KEY(meters->objects, OBJECT),
 		CALL(BPF_FUNC_map_delete_elem),
 		FIND_COUNTS(meters),
 		ADD_TO(USED_AT(kind), -1),
@@ -156,17 +169,97 @@ static void write_free(struct code *code, const struct meters *meters, enum mete
 }
 
 /*
+ * The tracepoint posix_lock_inode(inode, request) follows each change of an inode's byte ranges,
+ * under their spinlock. A change can split or merge them, so all are counted again.
+ */
+static void write_count_locks(struct code *code, const struct meters *meters,
+			      const struct layout *at)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_DW, 8, 1, 0),
+		LOAD(BPF_DW, 3, 1, sizeof(uint64_t)),
+		READ_POINTER(OBJECT, at->lock_core + at->core_file),
+		FIND_OWNER(meters),
+		FIND_COUNTS(meters),
+
+		/* To register 9: the inode's entry. To register 7: its number until now. */
+		STORE(STACK, OBJECT, 8),
+		SET(7, 0),
+		STORE(STACK, WORD, 7),
+		MAP_AND_KEY(meters->objects, OBJECT),
+		TO_STACK(3, WORD),
+		SET(4, BPF_NOEXIST),
+		CALL(BPF_FUNC_map_update_elem),
+		LOOK_UP(meters->objects, OBJECT),
+		IF(0, BPF_JEQ, 0, ALLOW),
+		MOVE(9, 0),
+		INSN(BPF_STX | BPF_ATOMIC | BPF_DW, 9, 7, 0, BPF_XCHG),
+
+		/* To register 8: the head of the circular list. */
+		MOVE(3, 8),
+		READ_POINTER(WORD, at->inode_locks),
+		LOAD(BPF_DW, 8, STACK, WORD),
+		ADD(8, at->locks_ranges),
+		MOVE(3, 8),
+		LABEL(NEXT_LOCK),
+		END_LONG_LOOP(COUNT),
+		READ_POINTER(WORD, 0),
+		LOAD(BPF_DW, 3, STACK, WORD),
+		IF_REG(3, BPF_JEQ, 8, COUNT),
+		SET(1, 1),
+		INSN(BPF_STX | BPF_ATOMIC | BPF_DW, 9, 1, 0, BPF_ADD),
+		IF(3, BPF_JNE, 0, NEXT_LOCK),
+
+		LABEL(COUNT),
+		LOAD(BPF_DW, 8, 9, 0),
+		MOVE(1, 8),
+		SUBTRACT(1, 7),
+		FETCH_AND_ADD(USED_AT(METER_LOCKS)),
+		IF(8, BPF_JNE, 0, ALLOW),
+		MAP_AND_KEY(meters->objects, OBJECT),
+		CALL(BPF_FUNC_map_delete_elem),
+		LABEL(ALLOW),
+		RETURN(0),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+/* file_lock(file, type). Unlocking the middle of a range makes two. close(2) does not get here. */
+static void write_lock(struct code *code, const struct meters *meters)
+{
+	const struct bpf_insn insn[] = {
+		LOAD(BPF_W, 8, 1, sizeof(uint64_t)),
+		LOAD(BPF_DW, 1, 1, 0),
+		STORE(STACK, OBJECT, 1),
+		FIND_OWNER(meters),
+		FIND_COUNTS(meters),
+		LOOK_UP(meters->limits, CGROUP),
+		IF(0, BPF_JEQ, 0, ALLOW),
+		LOAD(BPF_DW, 7, 0, AT(meter_limits, most, METER_LOCKS)),
+		IF(8, BPF_JNE, F_UNLCK, COMPARE),
+		ADD(7, UNLOCK_MARGIN),
+		LABEL(COMPARE),
+		LOAD(BPF_DW, 1, 6, USED_AT(METER_LOCKS)),
+		IF_REG(1, BPF_JSGE, 7, REFUSE),
+		LABEL(ALLOW),
+		RETURN(0),
+
+		LABEL(REFUSE),
+		ADD_TO(AT(meter_counts, refused, METER_LOCKS), 1),
+		RETURN(-ENOLCK),
+	};
+	append(code, insn, sizeof(insn));
+}
+
+/*
  * nfs41_lock_expired(state, lock) is called for each lock that is held when it is too late to
  * reclaim it. The kernel's message "lost N locks" names no file, and counts waiting processes too.
  */
-static void write_lost_lock(struct code *code, const struct meters *meters, int lock_file_at)
+static void write_lost_lock(struct code *code, const struct meters *meters, const struct layout *at)
 {
 	const struct bpf_insn insn[] = {
 		LOAD(BPF_DW, 3, 1, SECOND_ARGUMENT_AT),
-		ADD(3, lock_file_at),
-		TO_STACK(1, OBJECT),
-		SET(2, sizeof(uint64_t)),
-		CALL(BPF_FUNC_probe_read_kernel),
+		READ_POINTER(OBJECT, at->lock_core + at->core_file),
 		FIND_OWNER(meters),
 		FIND_COUNTS(meters),
 		ADD_TO(AT(meter_counts, lost_locks, 0), 1),
@@ -231,41 +324,93 @@ static void resolve_labels(struct code *code)
 	}
 }
 
-/* `link` lacks only the program. Returns the link, or -1 with errno. */
-static int attach(struct code *code, uint32_t type, int btf_id, union bpf_attr *link)
+/* Where a program goes: to the hook of that name. */
+struct target {
+	const char *name;
+	uint32_t type, attach_type;
+	int btf_id, cgroup;
+};
+
+static int link_program(int program, const struct target *target)
+{
+	union bpf_attr link;
+
+	memset(&link, 0, sizeof(link));
+	if (target->type == BPF_PROG_TYPE_RAW_TRACEPOINT) {
+		link.raw_tracepoint.name = (uintptr_t)target->name;
+		link.raw_tracepoint.prog_fd = (uint32_t)program;
+		return bpf_call(BPF_RAW_TRACEPOINT_OPEN, &link);
+	}
+	link.link_create.prog_fd = (uint32_t)program;
+	link.link_create.attach_type = target->attach_type;
+	link.link_create.target_fd = (uint32_t)target->cgroup;
+	if (target->type == BPF_PROG_TYPE_KPROBE) {
+		link.link_create.kprobe_multi.syms = (uintptr_t)&target->name;
+		link.link_create.kprobe_multi.cnt = 1;
+	}
+	return bpf_call(BPF_LINK_CREATE, &link);
+}
+
+/* Empties `code` for the next program. The link stays open for good. */
+static bool attach(struct code *code, struct target target)
 {
 	union bpf_attr load;
 
 	resolve_labels(code);
 	memset(&load, 0, sizeof(load));
-	load.prog_type = type;
-	load.expected_attach_type = link->link_create.attach_type;
-	load.attach_btf_id = (uint32_t)btf_id;
+	load.prog_type = target.type;
+	load.expected_attach_type = target.attach_type;
+	load.attach_btf_id = (uint32_t)target.btf_id;
 	load.insns = (uintptr_t)code->insn;
 	load.insn_cnt = (uint32_t)code->count;
 	load.license = (uintptr_t) "Dual BSD/GPL"; /* these hooks take no other programs */
+	code->count = 0;
 	const int program = bpf_call(BPF_PROG_LOAD, &load);
-	if (program < 0)
-		return -1;
-	link->link_create.prog_fd = (uint32_t)program;
-	const int result = bpf_call(BPF_LINK_CREATE, link), error = errno;
-	close(program);
-	errno = error;
-	return result;
+	const bool attached = program >= 0 && link_program(program, &target) >= 0;
+	if (!attached)
+		log_warn("attach a BPF program to %s", target.name);
+	if (program >= 0)
+		close(program);
+	return attached;
 }
 
-/* The link stays open for good. */
-static bool attach_to_hook(struct code *code, const struct btf *btf, const char *hook)
+static struct target security_hook(const struct btf *btf, const char *name)
 {
-	const int id = btf_function(btf, hook);
-	union bpf_attr link;
+	return (struct target){name, BPF_PROG_TYPE_LSM, BPF_LSM_MAC, btf_function(btf, name), 0};
+}
 
-	memset(&link, 0, sizeof(link));
-	link.link_create.attach_type = BPF_LSM_MAC;
-	if (id >= 0 && attach(code, BPF_PROG_TYPE_LSM, id, &link) >= 0)
-		return true;
-	log_warn("attach a BPF program to %s", hook);
-	return false;
+/* What counts down comes before what counts up. A failure leaves the limits before it in force. */
+static bool attach_all(const struct meters *meters, const struct btf *btf, const struct layout *at,
+		       int tree)
+{
+	struct code code = {0};
+
+	write_free(&code, meters, METER_FILES);
+	if (!attach(&code, security_hook(btf, "bpf_lsm_file_free_security")))
+		return false;
+	write_open(&code, meters, at);
+	if (!attach(&code, security_hook(btf, "bpf_lsm_file_open")))
+		return false;
+	write_free(&code, meters, METER_SOCKETS);
+	if (!attach(&code, security_hook(btf, "bpf_lsm_sk_free_security")))
+		return false;
+	write_socket(&code, meters, at);
+	if (!attach(&code, security_hook(btf, "bpf_lsm_socket_post_create")))
+		return false;
+	write_send(&code, meters);
+	if (!attach(&code, (struct target){"the cgroup of all services", BPF_PROG_TYPE_CGROUP_SKB,
+					   BPF_CGROUP_INET_EGRESS, .cgroup = tree}))
+		return false;
+	write_count_locks(&code, meters, at);
+	if (!attach(&code,
+		    (struct target){"posix_lock_inode", .type = BPF_PROG_TYPE_RAW_TRACEPOINT}))
+		return false;
+	write_lock(&code, meters);
+	if (!attach(&code, security_hook(btf, "bpf_lsm_file_lock")))
+		return false;
+	write_lost_lock(&code, meters, at);
+	return attach(&code, (struct target){"nfs41_lock_expired", BPF_PROG_TYPE_KPROBE,
+					     .attach_type = BPF_TRACE_KPROBE_MULTI});
 }
 
 static bool find_member(const struct btf *btf, const char *structure, const char *member,
@@ -277,61 +422,17 @@ static bool find_member(const struct btf *btf, const char *structure, const char
 	return *at >= 0;
 }
 
-static bool attach_limits(const struct meters *meters, const struct btf *btf)
+static bool find_layout(const struct btf *btf, struct layout *at)
 {
-	struct code open = {0}, socket = {0}, free_file = {0}, free_socket = {0};
-	struct layout at;
-
-	if (!find_member(btf, "file", "f_inode", &at.file_inode) ||
-	    !find_member(btf, "inode", "i_mode", &at.inode_mode) ||
-	    !find_member(btf, "inode", "i_sb", &at.inode_super) ||
-	    !find_member(btf, "super_block", "s_magic", &at.super_magic) ||
-	    !find_member(btf, "socket", "sk", &at.socket_sock))
-		return false;
-	write_free(&free_file, meters, METER_FILES);
-	write_free(&free_socket, meters, METER_SOCKETS);
-	write_open(&open, meters, &at);
-	write_socket(&socket, meters, &at);
-	return attach_to_hook(&free_file, btf, "bpf_lsm_file_free_security") &&
-	       attach_to_hook(&free_socket, btf, "bpf_lsm_sk_free_security") &&
-	       attach_to_hook(&open, btf, "bpf_lsm_file_open") &&
-	       attach_to_hook(&socket, btf, "bpf_lsm_socket_post_create");
-}
-
-static bool attach_lost_locks(const struct meters *meters, const struct btf *btf)
-{
-	static const char *const function[] = {"nfs41_lock_expired"};
-	struct code code = {0};
-	union bpf_attr link;
-	int16_t core_at, file_at;
-
-	if (!find_member(btf, "file_lock", "c", &core_at) ||
-	    !find_member(btf, "file_lock_core", "flc_file", &file_at))
-		return false;
-	write_lost_lock(&code, meters, core_at + file_at);
-	memset(&link, 0, sizeof(link));
-	link.link_create.attach_type = BPF_TRACE_KPROBE_MULTI;
-	link.link_create.kprobe_multi.syms = (uintptr_t)function;
-	link.link_create.kprobe_multi.cnt = 1;
-	if (attach(&code, BPF_PROG_TYPE_KPROBE, 0, &link) >= 0)
-		return true;
-	log_warn("attach a BPF program to %s", function[0]);
-	return false;
-}
-
-static bool attach_udp_limit(const struct meters *meters, int tree)
-{
-	struct code code = {0};
-	union bpf_attr link;
-
-	write_send(&code, meters);
-	memset(&link, 0, sizeof(link));
-	link.link_create.attach_type = BPF_CGROUP_INET_EGRESS;
-	link.link_create.target_fd = (uint32_t)tree;
-	if (attach(&code, BPF_PROG_TYPE_CGROUP_SKB, 0, &link) >= 0)
-		return true;
-	log_warn("attach a BPF program to the cgroup of all services");
-	return false;
+	return find_member(btf, "file", "f_inode", &at->file_inode) &&
+	       find_member(btf, "inode", "i_mode", &at->inode_mode) &&
+	       find_member(btf, "inode", "i_sb", &at->inode_super) &&
+	       find_member(btf, "super_block", "s_magic", &at->super_magic) &&
+	       find_member(btf, "socket", "sk", &at->socket_sock) &&
+	       find_member(btf, "inode", "i_flctx", &at->inode_locks) &&
+	       find_member(btf, "file_lock_context", "flc_posix", &at->locks_ranges) &&
+	       find_member(btf, "file_lock", "c", &at->lock_core) &&
+	       find_member(btf, "file_lock_core", "flc_file", &at->core_file);
 }
 
 static bool make_map(int *map, size_t value_bytes, uint32_t entries)
@@ -361,18 +462,18 @@ static uint32_t objects_max(void)
 
 int meters_load(struct meters *meters, int tree, uint32_t cgroups_max)
 {
+	struct layout at;
 	struct btf btf;
 
 	if (!make_map(&meters->limits, sizeof(struct meter_limits), cgroups_max) ||
-	    !make_map(&meters->owners, sizeof(uint64_t), objects_max()) ||
+	    !make_map(&meters->objects, sizeof(uint64_t), objects_max()) ||
 	    !make_map(&meters->counts, sizeof(struct meter_counts), cgroups_max))
 		return -1;
 	if (btf_read(&btf, BTF_KERNEL) < 0) {
 		log_warn("read " BTF_KERNEL);
 		return -1;
 	}
-	const bool attached = attach_limits(meters, &btf) && attach_udp_limit(meters, tree) &&
-			      attach_lost_locks(meters, &btf);
+	const bool attached = find_layout(&btf, &at) && attach_all(meters, &btf, &at, tree);
 	btf_free(&btf);
 	return attached ? 0 : -1;
 }

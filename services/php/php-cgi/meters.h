@@ -1,10 +1,10 @@
 /*
- * Limits the open files, the sockets and the UDP traffic of a cgroup, over all its processes.
+ * Limits a cgroup's open files, locks, sockets and UDP traffic, over all its processes.
  *
  * The kernel has only RLIMIT_NOFILE. That is for one process, and misses a file that is only
  * mapped, or on its way through a socket. So BPF programs at its security hooks count the objects
  * themselves, from their creation until they are freed. At the limit, open(2) and socket(2) fail
- * with EMFILE.
+ * with EMFILE, and a new lock with ENOLCK.
  *
  * UDP has no congestion control, so a flood would push NFS and FastCGI off the node's link. Beyond
  * the limit its packets are dropped, and send(2) fails with EPERM.
@@ -20,6 +20,7 @@
 
 enum meter_kind {
 	METER_FILES,   /* a regular file on NFS */
+	METER_LOCKS,   /* a byte range of such a file. Of flock(2), each open file has only one */
 	METER_SOCKETS, /* IPv4 or IPv6; also after close(2), while it still sends */
 	METER_UDP,     /* packets in one second; one more for each full KiB */
 	METER_KINDS,
@@ -36,19 +37,19 @@ struct meter_counts {
 	uint64_t lost_locks;	       /* a total: the NFS server had forgotten them */
 };
 
-/* BPF maps. A cgroup's id is the inode number of its directory. */
+/*
+ * BPF maps; with -1, the functions below do nothing. A cgroup's id is the inode number of its
+ * directory.
+ */
 struct meters {
 	int limits, counts; /* by cgroup */
-	int owners;	    /* the cgroup of each counted object, by its address */
+	/* By address: the cgroup of a file or socket, and the number of an inode's locks. */
+	int objects;
 };
 
-#define METERS_NONE        \
-	{                  \
-		-1, -1, -1 \
-	} /* with it, the functions below do nothing */
-
 /*
- * For cgroups below the directory `tree`. Needs CAP_BPF, CAP_PERFMON, CAP_NET_ADMIN, the module nfsv4, and `bpf` among the kernel's security modules.
+ * For cgroups below the directory `tree`. Needs CAP_BPF, CAP_PERFMON, CAP_NET_ADMIN, the module
+ * nfsv4, and `bpf` among the kernel's security modules.
  * 0, or -1 after saying why. What could be loaded works even then.
  */
 int meters_load(struct meters *meters, int tree, uint32_t cgroups_max);

@@ -1,6 +1,6 @@
 /*
  * Raises an alarm that names each site at one of its limits on this node. Sets the limits that
- * cgroups lack (meters.h). Kills a site that is stuck at its memory limit, or has too many locks.
+ * cgroups lack (meters.h). Kills the largest service of a site that is stuck at its memory limit.
  *
  *   supervisor worker site-limits [meters]
  *
@@ -110,11 +110,6 @@ static void read_service(int service, struct usage_sample *sample)
 		sample->tmp_bytes = tmp_bytes;
 }
 
-static DIR *open_directory(int directory)
-{
-	return fdopendir(openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-}
-
 static struct usage_sample read_slice(int slice, struct largest *largest)
 {
 	struct usage_sample sample = {
@@ -132,7 +127,7 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),
 	};
-	DIR *services = open_directory(slice);
+	DIR *services = fdopendir(openat(slice, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
 	if (!services)
 		return sample; /* the site was removed just now */
@@ -156,39 +151,16 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 }
 
 /* All its processes: that also frees its /tmp and its opcode cache. The supervisor restarts it. */
-static void kill_service(int slice, const char *name, const char *reason)
+static void kill_service(int slice, const char *name)
 {
 	const int service = openat(slice, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (service < 0)
 		return; /* it has ended */
 	if (cgroup_signal(service, SIGKILL) > 0)
-		log_warnx("%s: killed: %s", name, reason);
+		log_warnx("%s: killed: its site was stuck for %d s (key total-memory)", name,
+			  USAGE_STALL_MS / 1000);
 	close(service);
-}
-
-static void kill_all_services(int slice, const char *reason)
-{
-	DIR *services = open_directory(slice);
-
-	if (!services)
-		return; /* the site was removed just now */
-	for (const struct dirent *entry; (entry = readdir(services));)
-		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
-			kill_service(slice, entry->d_name, reason);
-	closedir(services);
-}
-
-static void enforce(int slice, const struct usage *usage, const struct largest *largest)
-{
-	char reason[80];
-
-	snprintf(reason, sizeof(reason), "its site was stuck for %d s (key total-memory)",
-		 USAGE_STALL_MS / 1000);
-	if (usage_is_stuck(usage))
-		kill_service(slice, largest->name, reason);
-	if (usage_has_too_many_locks(usage))
-		kill_all_services(slice, "its site held too many file locks (key open-files)");
 }
 
 static unsigned processors(void)
@@ -214,6 +186,7 @@ static struct meter_limits limit_slice(const struct node *node, const char *name
 		php->open_files ? php->open_files
 				: workers_open_files((uint64_t)machine.totalram * machine.mem_unit,
 						     processors(), php->workers);
+	limits.most[METER_LOCKS] = limits.most[METER_FILES];
 	limits.most[METER_SOCKETS] = php->sockets;
 	limits.most[METER_UDP] = (uint64_t)php->sockets * PACKETS_PER_SOCKET;
 	meters_limit(&node->meters, cgroup, limits);
@@ -258,30 +231,19 @@ static void list_sites(const struct node *node, struct sites *now)
 			 slice_name(entry->d_name));
 		site->limits = limit_slice(node, site->name, entry->d_ino);
 		now->cgroup[i] = entry->d_ino;
-		now->mount[i] = (struct mount_usage){.site = site->name,
-						     .locks_max = site->limits.most[METER_FILES]};
+		now->mount[i] = (struct mount_usage){.site = site->name};
 	}
 	meters_keep(&node->meters, now->cgroup, now->count);
 }
 
 static void read_mounts(struct sites *now)
 {
-	static const struct {
-		const char *path;
-		void (*read)(FILE *table, struct mount_usage *usage, size_t count);
-	} tables[] = {
-		{"/proc/self/mountinfo", mount_usage_read_devices},
-		{"/proc/locks", mount_usage_read_locks},
-		{"/proc/self/mountstats", mount_usage_read_requests},
-	};
+	FILE *table = fopen("/proc/self/mountstats", "re");
 
-	for (size_t i = 0; i < sizeof(tables) / sizeof(*tables); i++) {
-		FILE *table = fopen(tables[i].path, "re");
-		if (!table)
-			fatal("open %s", tables[i].path);
-		tables[i].read(table, now->mount, now->count);
-		fclose(table);
-	}
+	if (!table)
+		fatal("open /proc/self/mountstats");
+	mount_usage_read(table, now->mount, now->count);
+	fclose(table);
 }
 
 /* Its index in `sites`, or -1. */
@@ -310,18 +272,18 @@ static void read_site(const struct node *node, const struct sites *before, struc
 	struct usage_sample sample = read_slice(slice, &largest);
 	sample.meters_max = site->limits;
 	sample.meters = meters_read(&node->meters, now->cgroup[i]);
-	sample.locks = mount->locks;
 	sample.waited_ms = mount->waited_ms;
 	if (!before) /* what happened before this process started may be days old */
 		site->usage.last = sample;
 	metrics_put_site("cpu_percent", site->name, usage_cpu_pct(&site->usage.last, &sample));
 	usage_update(&site->usage, &sample, processors());
-	enforce(slice, &site->usage, &largest);
+	if (usage_is_stuck(&site->usage))
+		kill_service(slice, largest.name);
 	metrics_put_site("memory_bytes", site->name, read_number(slice, "memory.current", ""));
 	metrics_put_site("memory_limit_bytes", site->name, sample.memory_max_bytes);
 	fprintf(metrics, "supervisor_site_cpu_seconds_total{site=\"%s\"} %.3f\n", site->name,
 		(double)sample.cpu_us / 1e6);
-	if (old >= 0 && mount->device && mount->bytes >= before->mount[old].bytes)
+	if (old >= 0 && mount->found && mount->bytes >= before->mount[old].bytes)
 		metrics_put_site("file_bytes_per_second", site->name,
 				 (mount->bytes - before->mount[old].bytes) * 1000 / INTERVAL_MS);
 	close(slice);
@@ -401,7 +363,7 @@ int site_limits_worker(int argc, char **argv)
 	/* One byte more than an alarm holds, so that worker_alarm() marks a cut. */
 	static char raised[ALARM_BYTES + 1], alarm[ALARM_BYTES + 1];
 	struct sites *before = &readings[0], *now = &readings[1];
-	struct node node = {.meters = METERS_NONE, .reload_signal = worker_reload_signal()};
+	struct node node = {.meters = {-1, -1, -1}, .reload_signal = worker_reload_signal()};
 
 	if (argc > 2 || (argc == 2 && strcmp(argv[1], "meters") != 0)) {
 		log_warnx("usage: site-limits [meters]");

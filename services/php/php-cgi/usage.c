@@ -42,13 +42,6 @@ bool usage_is_stuck(const struct usage *usage)
 	return usage->stalled_ms >= USAGE_STALL_MS;
 }
 
-bool usage_has_too_many_locks(const struct usage *usage)
-{
-	const uint64_t most = usage->last.meters_max.most[METER_FILES];
-
-	return most > 0 && usage->last.locks > most;
-}
-
 static bool has_many_requests(const struct usage_sample *before, const struct usage_sample *now)
 {
 	return before->at_ms != 0 &&
@@ -59,8 +52,6 @@ static void update_meters(struct usage *usage, const struct usage_sample *now)
 {
 	const struct usage_sample *before = &usage->last;
 
-	if (now->meters_max.most[METER_FILES] != before->meters_max.most[METER_FILES])
-		usage->locks_until_ms = 0;
 	for (int kind = 0; kind < METER_KINDS; kind++) {
 		if (now->meters_max.most[kind] != before->meters_max.most[kind])
 			usage->meters_until_ms[kind] = 0;
@@ -115,8 +106,6 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 					  : 0;
 	update_meters(usage, now);
 	usage->last = *now;
-	if (usage_has_too_many_locks(usage))
-		usage->locks_until_ms = now->at_ms + USAGE_ALARM_MS;
 }
 
 static void __attribute__((format(printf, 3, 4)))
@@ -134,6 +123,12 @@ add_phrase(char *text, size_t bytes, const char *fmt, ...)
 
 void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes)
 {
+	static const char *const metered[METER_KINDS] = {
+		[METER_FILES] = "open files (key open-files)",
+		[METER_LOCKS] = "byte-range locks (key open-files)",
+		[METER_SOCKETS] = "sockets (key sockets)",
+		[METER_UDP] = "UDP packets a second (key sockets)",
+	};
 	const struct usage_sample *now = &usage->last;
 
 	if (now->at_ms < usage->memory_until_ms)
@@ -147,20 +142,10 @@ void usage_describe(const struct usage *usage, const char *site, char *text, siz
 	if (now->at_ms < usage->processes_until_ms)
 		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " processes (key processes)",
 			   site, now->processes_max);
-	if (now->at_ms < usage->meters_until_ms[METER_FILES])
-		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " open files (key open-files)",
-			   site, now->meters_max.most[METER_FILES]);
-	if (now->at_ms < usage->meters_until_ms[METER_SOCKETS])
-		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " sockets (key sockets)", site,
-			   now->meters_max.most[METER_SOCKETS]);
-	if (now->at_ms < usage->meters_until_ms[METER_UDP])
-		add_phrase(text, bytes,
-			   "%s sent more than its %" PRIu64 " UDP packets a second (key sockets)",
-			   site, now->meters_max.most[METER_UDP]);
-	if (now->at_ms < usage->locks_until_ms)
-		add_phrase(text, bytes,
-			   "%s was killed for more than %" PRIu64 " file locks (key open-files)",
-			   site, now->meters_max.most[METER_FILES]);
+	for (int kind = 0; kind < METER_KINDS; kind++)
+		if (now->at_ms < usage->meters_until_ms[kind])
+			add_phrase(text, bytes, "%s ran out of its %" PRIu64 " %s", site,
+				   now->meters_max.most[kind], metered[kind]);
 	if (now->at_ms < usage->lost_locks_until_ms)
 		add_phrase(text, bytes, "%s lost file locks: its file server had forgotten them",
 			   site);

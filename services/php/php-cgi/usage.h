@@ -28,7 +28,6 @@ struct usage_sample {
 	unsigned cpu_max_pct;	  /* of one processor */
 	struct meter_limits meters_max;
 	struct meter_counts meters;
-	uint64_t locks;	    /* on its files. Their limit is that of the open files */
 	uint64_t waited_ms; /* count: the time of all its requests to the file server */
 };
 
@@ -36,7 +35,7 @@ struct usage_sample {
 struct usage {
 	struct usage_sample last;
 	uint64_t memory_until_ms, processes_until_ms; /* the alarm lasts until then */
-	uint64_t meters_until_ms[METER_KINDS], locks_until_ms, lost_locks_until_ms;
+	uint64_t meters_until_ms[METER_KINDS], lost_locks_until_ms;
 	uint64_t many_requests_ms; /* USAGE_REQUESTS or more for so long */
 	uint64_t busy_ms;	   /* at its processor limit for so long */
 	uint64_t stalled_ms;	   /* only reloading its code for so long */
@@ -50,11 +49,6 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
  * left to drop. Before that, a site can spend minutes dropping PHP's code and reading it again.
  */
 bool usage_is_stuck(const struct usage *usage);
-/*
- * Whether all its services must be killed now. The kernel has no limit for byte-range locks, and
- * after a move of the file server all sites wait until each one is reclaimed.
- */
-bool usage_has_too_many_locks(const struct usage *usage);
 /* Appends to `text` one phrase for each limit that the site is at, with the key that changes it. */
 void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes);
 
