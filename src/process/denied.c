@@ -71,15 +71,15 @@ struct count {
 	uint64_t seen[8];	       /* a bit for each call whose refusal was told */
 };
 
-#define OUT			 0x7fff /* as an offset: to the end */
-#define SET32(to, value)	 INSN(BPF_ALU | BPF_MOV | BPF_K, to, 0, 0, value)
-#define OUT_UNLESS(reg, value)	 INSN(BPF_JMP32 | BPF_JNE | BPF_K, reg, 0, OUT, value)
-#define OUT_IF_NULL(reg)	 INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, OUT, 0)
-#define OR(to, from)		 INSN(BPF_ALU64 | BPF_OR | BPF_X, to, from, 0, 0)
-#define SHIFT(way, to, value)	 INSN(BPF_ALU64 | (way) | BPF_K, to, 0, 0, value)
-#define SKIP_IF(reg, value, n)	 INSN(BPF_JMP32 | BPF_JEQ | BPF_K, reg, 0, n, value)
-#define SKIP_IF_ZERO(reg, n)	 INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, n, 0)
-#define SKIP(n)			 INSN(BPF_JMP | BPF_JA, 0, 0, n, 0)
+#define OUT		       0x7fff /* as an offset: to the end */
+#define SET32(to, value)       INSN(BPF_ALU | BPF_MOV | BPF_K, to, 0, 0, value)
+#define OUT_UNLESS(reg, value) INSN(BPF_JMP32 | BPF_JNE | BPF_K, reg, 0, OUT, value)
+#define OUT_IF_NULL(reg)       INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, OUT, 0)
+#define OR(to, from)	       INSN(BPF_ALU64 | BPF_OR | BPF_X, to, from, 0, 0)
+#define SHIFT(way, to, value)  INSN(BPF_ALU64 | (way) | BPF_K, to, 0, 0, value)
+#define SKIP_IF(reg, value, n) INSN(BPF_JMP32 | BPF_JEQ | BPF_K, reg, 0, n, value)
+#define SKIP_IF_ZERO(reg, n)   INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, n, 0)
+#define SKIP(n)		       INSN(BPF_JMP | BPF_JA, 0, 0, n, 0)
 #define MAP(to)                                                       \
 	INSN(BPF_LD | BPF_IMM | BPF_DW, to, BPF_PSEUDO_MAP_FD, 0, 0), \
 	{                                                             \
