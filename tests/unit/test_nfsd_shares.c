@@ -76,6 +76,62 @@ static void a_question_of_the_kernel_comes_before_the_marks(void **state)
 	assert_true(served_by("data1"));
 }
 
+static bool is_exported(const struct exports *server, const char *site)
+{
+	static struct exports_line line[EXPORTS_CACHES];
+	char question[EXPORTS_LINE_BYTES];
+	bool yes[EXPORTS_CACHES];
+
+	for (enum exports_cache cache = EXPORTS_EXPORT; cache <= EXPORTS_HANDLE; cache++) {
+		assert_true(exports_question(server, cache, "php", site, question));
+		assert_true(exports_answer(server, cache, question, strlen(question), false,
+					   &line[cache]));
+		yes[cache] = line[cache].length > strlen(question) + strlen(" 2147483647\n");
+	}
+	assert_int_equal(yes[EXPORTS_EXPORT], yes[EXPORTS_HANDLE]);
+	return yes[EXPORTS_EXPORT];
+}
+
+/* Its client would repeat the request that has crashed the last two servers. */
+static void a_new_server_refuses_a_fatal_site_until_it_is_resumed(void **state)
+{
+	static struct cluster_share three[5] = {
+		{.name = "fatal"}, {.name = "suspended"}, {.name = "neighbour"}};
+	static struct cluster big = {.share_count = 3,
+				     .share = three,
+				     .certificates = &three[3],
+				     .ssh = &three[4],
+				     .node_count = 1,
+				     .node = {{.role = "php"}}};
+	static struct shares shares;
+	static const struct exports server = {&big, &big.address[0], root, &shares.refused};
+	const struct fault crash = {1000, FAULT_CRASH, exports_share_id("fatal")};
+	struct faults faults = {.page = {{.fault = {crash}}, {.fault = {crash}}}};
+	(void)state;
+
+	shares.exports = &server;
+	three[0].address = three[1].address = three[2].address = server.address;
+	three[1].suspended = SITE_SUSPENDED;
+	shares_refuse_fatal(&shares, &faults, 1000);
+	shares_admit(&shares, &faults, 1000);
+	assert_false(is_exported(&server, "fatal"));
+	assert_false(is_exported(&server, "suspended"));
+	assert_true(is_exported(&server, "neighbour"));
+
+	three[0].suspended = three[2].suspended = SITE_SUSPENDED;
+	faults_add(&faults.page[0], faults_next(&faults, FAULT_SUSPENDED, crash.export, 1000));
+	shares_admit(&shares, &faults, 1000);
+	assert_false(is_exported(&server, "fatal"));
+	assert_true(is_exported(&server, "neighbour")); /* its clients may have data to write */
+
+	three[0].suspended = SITE_SERVED;
+	shares.seen[0] = true;
+	shares_admit(&shares, &faults, 1000);
+	assert_true(is_exported(&server, "fatal"));
+	assert_false(shares.seen[0]); /* so the kernel will be told */
+	assert_false(is_exported(&server, "suspended"));
+}
+
 static int set_up(void **state)
 {
 	(void)state;
@@ -97,6 +153,7 @@ int main(void)
 		cmocka_unit_test(a_mark_that_a_client_holds_is_asked_back_and_changed_later),
 		cmocka_unit_test(a_question_of_the_kernel_comes_before_the_marks),
 		cmocka_unit_test(a_pipe_that_a_site_has_made_holds_up_nobody),
+		cmocka_unit_test(a_new_server_refuses_a_fatal_site_until_it_is_resumed),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

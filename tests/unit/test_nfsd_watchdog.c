@@ -108,6 +108,23 @@ static void other_threads_and_vanished_ones_are_left_out(void **state)
 	assert_int_equal(now.count, 0);
 }
 
+static void a_thread_spins_while_it_runs_in_one_export_without_sleep(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i <= LIMIT; i++) {
+		before = now;
+		now.count = 0;
+		add("nfsd/7", 1, 'R', 0);
+		add("nfsd/7", 2, 'R', i);
+		add(i % 2 ? "nfsd/7" : "nfsd/8", 3, 'R', 0);
+		stall_advance(&now, &before, true);
+	}
+	assert_int_equal(now.thread[0].export, 7);
+	assert_int_equal(now.thread[0].spins, LIMIT);
+	assert_int_equal(now.thread[1].spins + now.thread[2].spins, 0);
+	assert_int_equal(stall_judge(&now, LIMIT), STALL_NONE);
+}
+
 static bool is_idle(const char *flags, const char *open)
 {
 	char text[512];
@@ -147,6 +164,7 @@ int main(void)
 		TEST(waiting_for_the_disk_neither_counts_nor_excuses),
 		TEST(threads_that_run_once_begin_again),
 		TEST(other_threads_and_vanished_ones_are_left_out),
+		TEST(a_thread_spins_while_it_runs_in_one_export_without_sleep),
 		TEST(the_disk_is_idle_only_if_drbd_says_so),
 	};
 

@@ -154,7 +154,7 @@ def test_a_node_whose_server_is_stuck_is_reset_and_the_other_one_serves(troubled
     writer.join()
     assert troubled.fcgi("php1", "large.php", name="blocked")["done"]
     console = troubled.console("data1").partition(RESET_TRACE)[2]
-    assert re.search(r"task:nfsd +state:D", console) and "ocfs2_file_write_iter" in console
+    assert re.search(r"task:nfsd/\d+ +state:D", console) and "ocfs2_file_write_iter" in console
     whole_again(troubled, before)
     now = boots(troubled)
     assert now["data1"] > first["data1"] and now["data2"] == first["data2"]

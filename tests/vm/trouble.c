@@ -26,8 +26,8 @@
  *            the file that comes next
  *   read     reads the files that age.c has made, in the folders of the pattern that comes next
  *
- * Without arguments it is an emergency shell: the first one of a boot exits with 0, the next
- * with 1.
+ * "trouble module FILE" loads that kernel module at once. Without arguments it is an emergency shell:
+ * the first one of a boot exits with 0, the next with 1.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -499,6 +499,11 @@ int main(int argc, char **argv)
 
 	if (argc < 2)
 		return emergency_shell();
+	if (strcmp(argv[1], "module") == 0 && argc > 2) {
+		if (syscall(SYS_finit_module, open(argv[2], O_RDONLY), "", 0) < 0)
+			die(argv[2]);
+		return 0;
+	}
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	sigemptyset(&set);
 	sigaddset(&set, SIGUSR1);

@@ -40,6 +40,16 @@ uint32_t exports_share_id(const char *share_name)
 	return hash != 0 ? hash : 1;
 }
 
+bool exports_refuse(const struct exports *exports, const struct cluster_share *share)
+{
+	const uint32_t id = exports_share_id(share->name);
+
+	for (size_t i = 0; exports->refused && i < exports->refused->count; i++)
+		if (exports->refused->id[i] == id)
+			return true;
+	return false;
+}
+
 const struct cluster_share *exports_id_clash(const struct cluster *cluster)
 {
 	uint32_t earlier[CLUSTER_SHARES_MAX];
@@ -286,7 +296,7 @@ static bool answer_export(const struct exports *exports, struct reader *reader, 
 		return true;
 
 	const struct cluster_share *share = share_at(exports, &domain, path, path_length);
-	if (share != NULL)
+	if (share != NULL && !exports_refuse(exports, share))
 		id = exports_share_id(share->name);
 	else if (is_text(path, path_length, exports->root))
 		flags |= EXPORT_V4ROOT | EXPORT_READONLY;
@@ -335,7 +345,7 @@ static bool answer_handle(const struct exports *exports, struct reader *reader, 
 	do
 		share = next_share(exports, &domain, &at);
 	while (share && exports_share_id(share->name) != id);
-	if (share) {
+	if (share && !exports_refuse(exports, share)) {
 		int length = snprintf(path, sizeof(path), "%s/%s", exports->root, share->name);
 		put_quoted(answer, (const uint8_t *)path, (size_t)length);
 	}

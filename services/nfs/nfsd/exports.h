@@ -28,10 +28,17 @@ enum exports_cache {
 	EXPORTS_CACHES
 };
 
+/* Sites that are not exported, by exports_share_id(). */
+struct exports_refused {
+	size_t count;
+	uint32_t id[CLUSTER_SHARES_MAX];
+};
+
 struct exports {
 	const struct cluster *cluster;
 	const struct cluster_address *address; /* whose shares are served */
 	const char *root;		       /* directory that holds the shares, e.g. "/data" */
+	const struct exports_refused *refused; /* may be NULL */
 };
 
 struct exports_line {
@@ -48,6 +55,7 @@ const char *exports_cache_name(enum exports_cache cache);
  * contain it. Never 0, which is the directory above the shares.
  */
 uint32_t exports_share_id(const char *share_name);
+bool exports_refuse(const struct exports *exports, const struct cluster_share *share);
 /* Two shares of one cluster file with the same id, by bad luck: the first such share, or NULL. */
 const struct cluster_share *exports_id_clash(const struct cluster *cluster);
 

@@ -18,9 +18,13 @@ static void check_ids(struct parser *parser)
 }
 
 static const struct worker workers[] = {
-	{"netns", netns_worker}, {"nfs-clients", nfs_clients_worker},
-	{"nfsd", nfsd_worker},	 {"nfsd-watchdog", nfsd_watchdog_worker},
-	{"serve", serve_worker}, {0},
+	{"netns", netns_worker},
+	{"nfs-clients", nfs_clients_worker},
+	{"nfsd", nfsd_worker},
+	{"nfsd-watchdog", nfsd_watchdog_worker},
+	{"serve", serve_worker},
+	{"last-crash", last_crash_worker},
+	{0},
 };
 
 const struct feature nfsd_feature = {

@@ -6,6 +6,7 @@
 
 extern const struct feature nfsd_feature;
 
+int last_crash_worker(int argc, char **argv);
 int netns_worker(int argc, char **argv);
 int nfs_clients_worker(int argc, char **argv);
 int nfsd_worker(int argc, char **argv);

@@ -29,9 +29,11 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "services/nfs/nfsd/exports.h"
+#include "services/nfs/nfsd/faults_disk.h"
 #include "services/nfs/nfsd/feature.h"
 #include "services/nfs/nfsd/finish.h"
 #include "services/nfs/nfsd/gone.h"
@@ -341,6 +343,7 @@ static int start(struct server *server)
 {
 	const struct cluster_timers *timers = &server->context->cluster->timers;
 	struct in_addr address = server->exports.address->address.address;
+	struct faults faults;
 
 	if (stop() < 0)
 		return -1;
@@ -355,6 +358,8 @@ static int start(struct server *server)
 	/* Until here nothing is there that anybody could meet. */
 	worker_await_start();
 	worker_status("starting threads");
+	faults_read(&faults);
+	shares_refuse_fatal(&server->shares, &faults, time(NULL));
 	return start_threads(address);
 }
 
@@ -389,6 +394,7 @@ static int earlier(int a_ms, int b_ms)
 static bool take_changes(struct server *server)
 {
 	const struct exports before = server->exports;
+	struct faults faults;
 
 	if (!worker_reload(server->context))
 		return true;
@@ -400,6 +406,10 @@ static bool take_changes(struct server *server)
 		return false;
 	}
 	shares_change(&server->shares, &before);
+	if (server->shares.refused.count > 0) {
+		faults_read(&faults);
+		shares_admit(&server->shares, &faults, time(NULL));
+	}
 	/* Who is dead is told anew, by the nodes' new places. */
 	if (server->members >= 0)
 		close(server->members);
@@ -493,7 +503,8 @@ int nfsd_worker(int argc, char **argv)
 	server.context = &context;
 	server.exports = (struct exports){.cluster = context.cluster,
 					  .address = worker_address(&context, argv[1]),
-					  .root = argc == 3 ? argv[2] : "/data"};
+					  .root = argc == 3 ? argv[2] : "/data",
+					  .refused = &server.shares.refused};
 	if (server.exports.address == NULL)
 		return 2;
 	server.shares = (struct shares){

@@ -86,12 +86,58 @@ static void tell(const struct shares *shares, const char *share_name, bool refus
 	}
 }
 
+static bool may_be_fatal(const struct cluster_share *share, const struct faults *faults,
+			 int64_t now)
+{
+	return share->suspended == SITE_SUSPENDED ||
+	       faults_convict(faults, exports_share_id(share->name), now);
+}
+
+void shares_refuse_fatal(struct shares *shares, const struct faults *faults, int64_t now)
+{
+	const struct cluster *cluster = shares->exports->cluster;
+
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *share = &cluster->share[i];
+		if (!cluster_share_is_at(share, shares->exports->address) ||
+		    !may_be_fatal(share, faults, now))
+			continue;
+		shares->refused.id[shares->refused.count++] = exports_share_id(share->name);
+		if (share->suspended != SITE_SUSPENDED)
+			log_warnx(
+				"%s is not exported: its requests have crashed or hung a data node "
+				"twice",
+				share->name);
+	}
+}
+
+void shares_admit(struct shares *shares, const struct faults *faults, int64_t now)
+{
+	static struct exports_refused before;
+	const struct exports old = {.refused = &before};
+	const struct cluster *cluster = shares->exports->cluster;
+
+	before = shares->refused;
+	shares->refused.count = 0;
+	for (size_t i = 0; i < cluster->share_count; i++) {
+		const struct cluster_share *share = &cluster->share[i];
+		if (!exports_refuse(&old, share))
+			continue;
+		if (may_be_fatal(share, faults, now))
+			shares->refused.id[shares->refused.count++] = exports_share_id(share->name);
+		else
+			shares->seen[i] = false;
+	}
+}
+
 /* False: it has to be looked at again. */
 static bool look(struct shares *shares, const struct cluster_share *share)
 {
 	struct stat status;
 	char path[512];
 
+	if (exports_refuse(shares->exports, share))
+		return true;
 	snprintf(path, sizeof(path), "%s/%s", shares->exports->root, share->name);
 	if (stat(path, &status) < 0) {
 		if (shares->missing_ms == 0)

@@ -10,11 +10,13 @@
 #include <stdint.h>
 
 #include "services/nfs/nfsd/exports.h"
+#include "services/nfs/nfsd/faults.h"
 
 struct shares {
 	const struct exports *exports;
-	const char *node;   /* this one's name */
-	const int *channel; /* to the kernel, by enum exports_cache */
+	struct exports_refused refused; /* what exports->refused points to */
+	const char *node;		/* this one's name */
+	const int *channel;		/* to the kernel, by enum exports_cache */
 	bool seen[CLUSTER_SHARES_MAX];
 	bool changed;	     /* the kernel may have been told that there is no such share */
 	uint64_t missing_ms; /* since when one has no directory or mark; 0: none */
@@ -23,6 +25,14 @@ struct shares {
 	uint64_t gone_ms; /* until then; 0: there are none */
 };
 
+/*
+ * Before a server starts. Its clients will repeat the requests that the last one has not finished,
+ * and one of these may have ended it. So it refuses the sites that faults.h convicts, and those that
+ * are suspended. A running server refuses no further site: its clients have data to write first.
+ */
+void shares_refuse_fatal(struct shares *shares, const struct faults *faults, int64_t now);
+/* After shares_change(): exports the sites that there is no more reason to refuse. */
+void shares_admit(struct shares *shares, const struct faults *faults, int64_t now);
 /*
  * Looks at those that were not seen yet. Only when clients are served already, and have no more
  * questions: each look at a directory may have to wait for the other node's locks on it. Returns

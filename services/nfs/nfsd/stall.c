@@ -1,8 +1,10 @@
 #include "services/nfs/nfsd/stall.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "services/nfs/nfsd/culprit.h"
 #include "src/site/serving.h"
 
 /* The number behind `key`; UINT64_MAX if the key is missing. */
@@ -13,30 +15,45 @@ static uint64_t number_after(const char *text, const char *key)
 	return found ? strtoull(found + strlen(key), NULL, 10) : UINT64_MAX;
 }
 
-void stall_add_thread(struct stall_threads *threads, int pid, const char *status)
+struct stall_thread stall_read_task(int pid, const char *status)
 {
-	static const char name[] = "Name:\tnfsd\n";
 	const uint64_t voluntary = number_after(status, "\nvoluntary_ctxt_switches:");
 	const uint64_t forced = number_after(status, "\nnonvoluntary_ctxt_switches:");
 
-	if (strncmp(status, name, sizeof(name) - 1) != 0 || voluntary == UINT64_MAX ||
-	    forced == UINT64_MAX || threads->count == STALL_THREADS_MAX)
-		return;
-	threads->thread[threads->count++] = (struct stall_thread){
+	if (voluntary == UINT64_MAX || forced == UINT64_MAX)
+		return (struct stall_thread){0};
+	return (struct stall_thread){
 		.pid = pid,
 		.blocked = strstr(status, "\nState:\tD") != NULL,
+		.running = strstr(status, "\nState:\tR") != NULL,
 		.switches = voluntary + forced,
+		.sleeps = voluntary,
 	};
+}
+
+void stall_add_thread(struct stall_threads *threads, int pid, const char *status)
+{
+	struct stall_thread thread = stall_read_task(pid, status);
+	char name[TASK_NAME_BYTES];
+
+	if (thread.pid != 0 && sscanf(status, "Name: %15s", name) == 1 &&
+	    culprit_is_nfsd(name, &thread.export) && threads->count < STALL_THREADS_MAX)
+		threads->thread[threads->count++] = thread;
 }
 
 void stall_advance(struct stall_threads *now, const struct stall_threads *before, bool disk_idle)
 {
 	for (size_t i = 0; i < now->count; i++) {
 		struct stall_thread *thread = &now->thread[i];
-		for (size_t j = 0; thread->blocked && j < before->count; j++) {
+		for (size_t j = 0; (thread->blocked || thread->running) && j < before->count; j++) {
 			const struct stall_thread *old = &before->thread[j];
-			if (old->pid == thread->pid && old->switches == thread->switches)
+			if (old->pid != thread->pid)
+				continue;
+			if (thread->blocked && old->switches == thread->switches)
 				thread->samples = old->samples + (disk_idle ? 1 : 0);
+			if (thread->running && old->sleeps == thread->sleeps &&
+			    old->export == thread->export)
+				thread->spins = old->spins + 1;
 		}
 	}
 }
