@@ -115,11 +115,11 @@ static void a_thread_spins_while_it_runs_in_one_export_without_sleep(void **stat
 		before = now;
 		now.count = 0;
 		add("nfsd/7", 1, 'R', 0);
-		add("nfsd/7", 2, 'R', i);
-		add(i % 2 ? "nfsd/7" : "nfsd/8", 3, 'R', 0);
+		add("nfsd", 2, 'R', i);
+		add("nfsd", 3, 'R', 0);
+		now.thread[2].export = i % 2;
 		stall_advance(&now, &before, true);
 	}
-	assert_int_equal(now.thread[0].export, 7);
 	assert_int_equal(now.thread[0].spins, LIMIT);
 	assert_int_equal(now.thread[1].spins + now.thread[2].spins, 0);
 	assert_int_equal(stall_judge(&now, LIMIT), STALL_NONE);

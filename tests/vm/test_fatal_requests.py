@@ -53,6 +53,7 @@ def tool(parts, name, *words):
     ("fatal-bug", (CRASH, CULPRIT)),
     ("fatal-panic", (CRASH, CULPRIT)),
     ("fatal-hang", (HANG, CULPRIT)),
+    ("fatal-spin", (HANG, CULPRIT)),
     ("fatal-deadlock", (HANG, CULPRIT)),
     ("local", (HANG, UNKNOWN)),
 ])
@@ -61,11 +62,10 @@ def test_a_fault_is_recorded_once_and_no_neighbour_is_blamed(parts, tmp_path, re
     format_disk(parts, disk)
     reserve, *ramoops = next(words for words in bake.COMMAND_LINE if "ramoops" in words).replace("ramoops.", "").split()
     options = f'{reserve} RAMOOPS="{" ".join(ramoops)}"'
-    # The compressed kernel, which chooses a random place in memory at each boot.
-    machine = boot((parts[0], parts[0] / "data/vmlinuz"), parts[0] / "initrd", disk, request_name, options, ["-action", "reboot=reset"])
+    machine = boot(parts, parts[0] / "initrd", disk, request_name, options, ["-action", "reboot=reset"])
     console = lines_until(machine, "SECOND BOOT", 600)
     assert "SECOND BOOT" in console and records(disk) == [expected], console
-    if request_name in ("fatal-hang", "local"):
+    if request_name in ("fatal-hang", "fatal-spin", "local"):
         assert re.search(r"task:nfsd/8 +state:D", console), "the neighbour has not waited"
     if request_name == "fatal-bug":
         assert "has crashed in the kernel, in a request of nfsd/7" in console

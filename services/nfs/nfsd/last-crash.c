@@ -37,6 +37,7 @@ static uint32_t print_and_examine(char *dump)
 		puts(line);
 		culprit_read_crash(&report, text + 2);
 	}
+	fflush(stdout);
 	return culprit_of_crash(&report);
 }
 

@@ -172,11 +172,24 @@ static void record_and_reset(const struct watchdog *watchdog, enum fault_kind ki
 	kernel_watch_reset(watchdog->sysrq, why);
 }
 
+/* Only this file has the present name of a kernel thread. */
+static void find_export(struct stall_thread *thread)
+{
+	char path[64], name[TASK_NAME_BYTES + 1];
+
+	snprintf(path, sizeof(path), "/proc/%d/sched", thread->pid);
+	small_file_read(AT_FDCWD, path, name, sizeof(name));
+	culprit_is_nfsd(name, &thread->export);
+}
+
 static enum stall_verdict take_sample(struct watchdog *watchdog)
 {
 	watchdog->before = watchdog->now;
 	watchdog->now.count = 0;
 	kernel_watch_threads(add_thread, &watchdog->now);
+	for (size_t i = 0; i < watchdog->now.count; i++)
+		if (watchdog->now.thread[i].running)
+			find_export(&watchdog->now.thread[i]);
 	stall_advance(&watchdog->now, &watchdog->before, disk_is_idle());
 	return stall_judge(&watchdog->now, watchdog->limit);
 }

@@ -1,10 +1,8 @@
 #include "services/nfs/nfsd/stall.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/nfs/nfsd/culprit.h"
 #include "src/site/serving.h"
 
 /* The number behind `key`; UINT64_MAX if the key is missing. */
@@ -33,11 +31,12 @@ struct stall_thread stall_read_task(int pid, const char *status)
 
 void stall_add_thread(struct stall_threads *threads, int pid, const char *status)
 {
-	struct stall_thread thread = stall_read_task(pid, status);
-	char name[TASK_NAME_BYTES];
+	static const char name[] = "Name:\tnfsd";
+	const struct stall_thread thread = stall_read_task(pid, status);
+	const size_t length = sizeof(name) - 1;
 
-	if (thread.pid != 0 && sscanf(status, "Name: %15s", name) == 1 &&
-	    culprit_is_nfsd(name, &thread.export) && threads->count < STALL_THREADS_MAX)
+	if (thread.pid != 0 && strncmp(status, name, length) == 0 &&
+	    (status[length] == '\n' || status[length] == '/') && threads->count < STALL_THREADS_MAX)
 		threads->thread[threads->count++] = thread;
 }
 

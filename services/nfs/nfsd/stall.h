@@ -23,7 +23,7 @@
 
 struct stall_thread {
 	int pid;
-	uint32_t export; /* in which it works; 0: none */
+	uint32_t export; /* in which it runs, for the caller to set; 0: none */
 	bool blocked;	 /* state D */
 	bool running;	 /* state R */
 	uint64_t switches, sleeps;

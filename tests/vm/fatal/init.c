@@ -8,7 +8,6 @@
  * After the reset it runs `last-crash`, and powers off.
  */
 #define _GNU_SOURCE
-#include <fnmatch.h>
 #include <glob.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -76,25 +75,26 @@ static void rename_for_ever(void)
 	}
 }
 
-/* Until a task of that name has been blocked, and not scheduled, for five seconds. */
+/* Until the task of that name has not been scheduled for five seconds. */
 static void await_stall(const char *name)
 {
-	char pattern[64], status[4096], before[4096] = "";
+	char text[4096], before[4096] = "";
 	glob_t all;
 
-	snprintf(pattern, sizeof(pattern), "Name:\t%s\n*State:\tD*", name);
 	for (;; sleep(5)) {
-		glob("/proc/[0-9]*/status", 0, NULL, &all);
+		glob("/proc/[0-9]*/sched", 0, NULL, &all);
 		for (size_t i = 0; i < all.gl_pathc; i++) {
 			const int fd = open(all.gl_pathv[i], O_RDONLY);
-			const ssize_t length = read(fd, status, sizeof(status) - 1);
+			const ssize_t length = read(fd, text, sizeof(text) - 1);
 			close(fd);
-			status[length < 0 ? 0 : length] = '\0';
-			if (fnmatch(pattern, status, 0) != 0)
+			text[length < 0 ? 0 : length] = '\0';
+			char *statistics = strstr(text, "se.load.weight"); /* these decay */
+			if (!statistics || strncmp(text, name, strlen(name)) != 0)
 				continue;
-			if (strcmp(status, before) == 0)
+			*statistics = '\0';
+			if (strcmp(text, before) == 0)
 				return;
-			strcpy(before, status);
+			memcpy(before, text, sizeof(before));
 		}
 		globfree(&all);
 	}
