@@ -36,7 +36,8 @@ while (!file_exists("$here/enough")) {
     usleep(500000);
     clearstatcache();
 }
-file_put_contents("$here/result.txt", $good && fclose($file) ? 'good' : 'errors');
+file_put_contents("$here/draft", $good && fclose($file) ? 'good' : 'errors');
+rename("$here/draft", "$here/result.txt");
 """
 ENOUGH = b"<?php echo json_encode(['done' => touch(__DIR__ . '/' . $_GET['name'] . '/enough')]);"
 
@@ -127,6 +128,12 @@ def test_the_cluster_comes_up_without_the_site_whose_request_is_fatal(faulty, fa
     assert cluster.get(f"/{fault}/result.txt", NEIGHBOUR)[1] == "good"
     whole_again(cluster, before)
     assert boots(cluster) == {node: number + 1 for node, number in first.items()}
-    if fault == "panic":
-        assert re.search(r"Comm: nfsd/\d+", cluster.do("data1", "log", "last-crash"))
+    if fault == "bug":  # the local walkers leave its files alone
+        cluster.ctl("data1", "restart", "quota-recount", timeout=240)
+        assert f"{SITE}: no exact count" in cluster.do("data1", "log", "quota-recount")
     resume(cluster)
+    if fault == "panic":  # what an operator does when only the kernel's report names the site
+        thread = re.search(r"Comm: (nfsd/\d+)", cluster.do("data1", "log", "last-crash"))[1]
+        cluster.do("data1", "suspend", thread, "--yes", timeout=240)
+        patiently("the site is suspended", lambda: cluster.get("/make.php", SITE, 20)[0] == 503)
+        resume(cluster)
