@@ -10,7 +10,8 @@
 #   sim        tests/sim: clusters in virtual time, seeds 1 to SIM_SEEDS (10000), some with sanitizers
 #   model      tests/model: every state of the protocols' models, by Spin
 #   processes  tests/system: real processes, except the tests marked `timed`
-#   story      tests/vm/test_story.py: six VMs, a database, a power cut of each role
+#   story      tests/vm/test_story.py: six VMs, a database, a power cut of each role;
+#              tests/vm/test_random_files.py: random file operations on one VM
 #
 # `all` adds these, one at a time:
 #

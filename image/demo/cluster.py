@@ -37,6 +37,7 @@ FAILBACK = os.environ.get("DEMO_FAILBACK")
 PLAIN_FAILBACK = "5s"  # back home soon: people play with this
 HOLD = os.environ.get("DEMO_HOLD")  # how long a service may be away before its address moves
 PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
+PHP_PROGRAM = os.environ.get("DEMO_PHP_PROGRAM")  # a file for the php image's /usr/lib, where a site's commands may run it
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
 DATA_MEMORY_MIB = int(os.environ.get("DEMO_DATA_MEMORY", "0"))  # 0: just enough
@@ -177,6 +178,8 @@ class Cluster:
         """The site is part of the data image: that of another site than the demo's own lies beside it."""
         if role == "data" and not self.given_images and (self.app or self.site != SITE):
             role += "-" + hashlib.sha256(os.fsencode("\0".join(filter(None, (self.site, self.app))))).hexdigest()[:8]
+        if role == "php" and not self.given_images and PHP_PROGRAM:
+            role += "-" + os.path.basename(PHP_PROGRAM)
         if role.startswith("data") and not self.given_images and self.database:
             role += "-database"
         if not self.given_images and not self.plain:
@@ -345,7 +348,7 @@ class Cluster:
     def _inputs(self, role):
         """A hash over all that an image is made of: the program, the bakery, and for data the site."""
         digest = hashlib.sha256(" ".join([DATABASE, *RESTIC]).encode() if role == "data" and wants_database(self.shares) else b"")
-        files = [os.path.join(self.build, "supervisor")]
+        files = [os.path.join(self.build, "supervisor"), *([PHP_PROGRAM] if role == "php" and PHP_PROGRAM else [])]
         for path, directories, names in os.walk(os.path.join(TOP, "image")):
             directories[:] = sorted(d for d in directories if d not in ("demo", "__pycache__"))
             files += [os.path.join(path, name) for name in sorted(names) if not name.endswith(".md")]
@@ -378,6 +381,8 @@ class Cluster:
             command += ["--with", "mariadb", *RESTIC]
         if role == "data":
             command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}", "--add", f"{SMALL_SITE}:{SITE_IN_IMAGE}-small"]
+        if role == "php" and PHP_PROGRAM:
+            command += ["--add", f"{PHP_PROGRAM}:/usr/lib/{os.path.basename(PHP_PROGRAM)}"]
         if role == "data" and self.app:
             command += ["--add", f"{self.app_share.folder}:{SITE_IN_IMAGE}/{self.app_share.name}"]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
