@@ -11,6 +11,10 @@ watchdog = 30s
 sysctl = net.ipv4.tcp_keepalive_time=2 net.ipv4.tcp_keepalive_intvl=1 net.ipv4.tcp_keepalive_probes=60
 # Each site's total-memory limits its open files and socket buffers. The kernel's limits for the whole machine are lower, and one site could use them up.
 sysctl = fs.file-max=1000000000 "net.ipv4.tcp_mem=268435456 268435456 268435456" "net.ipv4.udp_mem=268435456 268435456 268435456"
+# The same for process ids, and for closed sockets that still send: `processes` and `sockets` limit them.
+sysctl = kernel.pid_max=4194304 net.ipv4.tcp_max_orphans=16777216
+# A connection in TIME_WAIT belongs to no site, but keeps one of the 28,232 ports to its server. Beyond this number, one is forgotten at once.
+sysctl = net.ipv4.tcp_max_tw_buckets=8192
 # All sites share the connection to a file server: little may wait to be written in front of the neighbour's requests.
 sysctl = vm.dirty_background_bytes=4194304 vm.dirty_bytes=16777216
 # No service here loads a module later on, and nobody else is to.
