@@ -20,6 +20,7 @@
 #include "services/operation/monitor/feature.h"
 #include "services/operation/notify/feature.h"
 #include "services/operation/operator/feature.h"
+#include "services/operation/quarantine/feature.h"
 #include "services/operation/settings/feature.h"
 #include "services/operation/site/feature.h"
 #include "services/operation/syslog/feature.h"
@@ -46,19 +47,27 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,	      &names_feature,	     &clock_feature,
-	&agent_feature,	      &check_feature,	     &address_feature,
-	&drbd_feature,	      &dlm_feature,	     &ocfs2_feature,
-	&nfsd_feature,	      &changes_feature,	     &share_feature,
-	&share_files_feature, &quota_feature,	     &scrub_feature,
-	&settings_feature,    &site_feature,	     &backup_feature,
-	&database_feature,    &mail_feature,	     &php_cgi_feature,
-	&apache_feature,      &shell_feature,	     &wake_feature,
-	&lighttpd_feature,    &nginx_feature,	     &page_cache_feature,
-	&backends_feature,    &certificates_feature, &https_feature,
-	&ssh_feature,	      &operator_feature,     &machine_feature,
-	&network_feature,     &hetzner_feature,	     &balancer_feature,
-	&monitor_feature,     &notify_feature,	     &dashboard_feature,
-	&syslog_feature,      &updates_feature,	     &import_feature,
-	&vm_feature,	      &kernel_feature,	     NULL,
+	&node_feature,	       &names_feature,
+	&clock_feature,	       &agent_feature,
+	&check_feature,	       &address_feature,
+	&drbd_feature,	       &dlm_feature,
+	&ocfs2_feature,	       &nfsd_feature,
+	&changes_feature,      &share_feature,
+	&share_files_feature,  &quota_feature,
+	&scrub_feature,	       &settings_feature,
+	&site_feature,	       &backup_feature,
+	&database_feature,     &mail_feature,
+	&php_cgi_feature,      &apache_feature,
+	&shell_feature,	       &wake_feature,
+	&lighttpd_feature,     &nginx_feature,
+	&page_cache_feature,   &backends_feature,
+	&certificates_feature, &https_feature,
+	&ssh_feature,	       &operator_feature,
+	&machine_feature,      &network_feature,
+	&hetzner_feature,      &balancer_feature,
+	&monitor_feature,      &notify_feature,
+	&dashboard_feature,    &syslog_feature,
+	&updates_feature,      &import_feature,
+	&vm_feature,	       &kernel_feature,
+	&quarantine_feature,   NULL,
 };

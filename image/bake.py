@@ -44,6 +44,9 @@ COMMAND_LINE = [
     "loglevel=4",
     # A dead kernel is worth nothing to the cluster: reset, the siblings take over meanwhile.
     "panic=1",
+    # Memory in which the report of a crash survives the reset: services/nfs/nfsd/last-crash.c.
+    # The alignment keeps it away from the top, which the boot loader overwrites.
+    "reserve_mem=64K:64M:oops ramoops.mem_name=oops ramoops.record_size=32768",
     # The kernel checks by a busy loop that the timer ticks; on a busy host the ticks come late, and
     # it goes on with other timers or not at all. (It skips this by itself under KVM.)
     "no_timer_check",

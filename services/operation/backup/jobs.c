@@ -14,6 +14,7 @@
 #include "services/operation/backup/site_database.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
+#include "src/site/quarantine.h"
 
 size_t job_count(const struct cluster *cluster)
 {
@@ -51,7 +52,8 @@ bool job_is_possible(const struct cluster *cluster, const struct job *job)
 {
 	const struct cluster_share *site = cluster_find_share(cluster, job->subject);
 
-	return site ? has_data(site) && !changeover_is_unfinished(site->name)
+	return site ? has_data(site) && !changeover_is_unfinished(site->name) &&
+			       !quarantine_has(site->name)
 		    : cluster_any_site(cluster, has_data);
 }
 

@@ -113,7 +113,7 @@ static bool await_job(const struct cluster *cluster, const struct job *job)
 	for (record_read(cluster, job->name, &record); record_is_wanted(&record);
 	     record_read(cluster, job->name, &record)) {
 		if (!job_is_possible(cluster, job)) {
-			log_warnx("%s: waits for a restore", job_title(job));
+			log_warnx("%s: waits for a restore, or is in quarantine", job_title(job));
 			return false;
 		}
 		sleep(1);

@@ -31,6 +31,7 @@
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/site/carry.h"
+#include "src/site/quarantine.h"
 #include "src/worker/worker.h"
 #include "src/site/visits.h"
 
@@ -200,7 +201,7 @@ static void look_at_all(const struct worker_context *context, const char *root,
 	for (size_t i = 0; i < context->cluster->share_count; i++)
 		if (plan[i].rest_hours > 0) {
 			plan[i].rest_hours--;
-		} else if (plan[i].passes > 0) {
+		} else if (plan[i].passes > 0 && !quarantine_has(context->cluster->share[i].name)) {
 			plan[i].passes--;
 			plan[i].rest_hours =
 				look_at_share(&context->cluster->share[i], root_fd, clock);

@@ -17,6 +17,7 @@
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/tree.h"
+#include "src/site/quarantine.h"
 #include "src/worker/worker.h"
 #include "src/site/serving.h"
 #include "src/site/visits.h"
@@ -133,7 +134,8 @@ int sweep_serve(int client, const char *directory)
 		const size_t i = ((size_t)request.known_s + done) % count;
 		const struct cluster_share *share = &context.cluster->share[i];
 		/* Of a `nearest` one the other server's clients may have files open, too. */
-		if (!visits.due[i] || share->nearest || share->address != address)
+		if (!visits.due[i] || share->nearest || share->address != address ||
+		    quarantine_has(share->name))
 			continue;
 		int fd = tree_open(root_fd, share->name);
 		unsigned long deleted = fd < 0 ? 0 : sweep_tree(fd, &sweep);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "src/base/tree.h"
+#include "src/site/quarantine.h"
 
 #define CLUSTER_BYTES 4096
 #define SECTOR_BYTES  512
@@ -70,7 +71,8 @@ static int visit(void *owner, int fd, const char *name, int depth)
 		return 0;
 	const uint64_t bytes = charged_bytes(fd, name, &st);
 	const bool failed =
-		S_ISDIR(st.st_mode) && tree_walk_below(fd, name, depth, owner, visit) < 0;
+		S_ISDIR(st.st_mode) && ((depth == 0 && quarantine_has(name)) ||
+					tree_walk_below(fd, name, depth, owner, visit) < 0);
 	for (size_t i = 0; i < walk->length; i++) {
 		if (walk->counts[i].user != st.st_uid)
 			continue;
