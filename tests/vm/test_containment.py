@@ -9,21 +9,19 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import time
 
 import pytest
 
 import disks
-from nodes import BUILD, TOP, UP_S, of_role, own_machines, recipe, wait_for
+from nodes import BUILD, UP_S, of_role, own_machines, recipe, wait_for
 from random_site import RandomSite
 from scripted import BLOCK, overwrite
 from test_customer import OUTSIDE, free_port, lead
 
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-import peers  # noqa: E402
-from blog import Blogger  # noqa: E402
-from wiki import picture  # noqa: E402
+import peers
+from blog import Blogger
+from wiki import picture
 
 PATIENCE_S = 600
 DAMAGED, RANDOM = "shop.example", "b.example"
@@ -66,12 +64,12 @@ class Provider:
             assert text in self.author.page(page)
             assert self.author.ask(image) == (200, content)
 
-    def damage(self, path, pattern, offset=0):
-        """A sector of both disks, in the block that `pattern` finds in the description of that file."""
+    def damage(self, path, offset=None):
+        """A sector of both disks: of that file's inode, or of its data."""
         for node in of_role("data"):
             disk = os.path.join(self.cluster.state.disks, f"{node}-data.raw")
-            block = int(re.search(pattern, self.tools.run("debugfs.ocfs2", "-R", f"stat {path}", disk).stdout)[1])
-            overwrite(disk, block * BLOCK + offset, b"\xa5" * 512)
+            found = self.tools.run("debugfs.ocfs2", "-R", f"stat {path}" if offset is None else f"bmap {path} {offset // BLOCK}", disk)
+            overwrite(disk, int(re.search(r"\d+", found.stdout)[0]) * BLOCK + (offset or 0) % BLOCK, b"\xa5" * 512)
 
 
 @pytest.fixture(scope="module")
@@ -105,9 +103,9 @@ def test_a_site_gets_damaged_and_the_alarms_name_it(provider):
     assert provider.sql("UPDATE orders SET id = id * 2") == (200, "done")
 
     cluster.demo("down", timeout=UP_S)
-    provider.damage(f"/{DAMAGED}/orders.txt", r"Inode: (\d+)")
-    provider.damage(f"/{DAMAGED}/pictures", r"(?m)^\s+0\s+0\s+\d+\s+(\d+)")
-    provider.damage("/.database/files/shop_example/orders.ibd", r"(?m)^\s+0\s+0\s+\d+\s+(\d+)", 3 * 16384 + 512)
+    provider.damage(f"/{DAMAGED}/orders.txt")
+    provider.damage(f"/{DAMAGED}/pictures", 0)
+    provider.damage("/.database/files/shop_example/orders.ibd", 3 * 16384 + 512)
     cluster.demo("--deadline", "1500", "up", timeout=UP_S)
     cluster.wait_home(PATIENCE_S)
     cluster.favour_data()
@@ -137,7 +135,7 @@ def test_wordpress_saves_posts_beside_them_while_each_data_node_loses_power(prov
 
 def test_the_backup_says_what_it_lacks_and_a_restore_replaces_it(provider):
     cluster = provider.cluster
-    provider.client("restore", DAMAGED, "--database", "--force", "--yes")
+    provider.client("restore", DAMAGED, "--database", "--yes")
     provider.until("the rows", lambda: provider.sql("SELECT SUM(id) FROM orders") == (200, "5050"))
     provider.client("backup", "now", DAMAGED, code=None)
     assert "/orders.txt (damaged)" in provider.client("backup", "list", code=None).stdout

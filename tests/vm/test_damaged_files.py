@@ -87,6 +87,26 @@ def test_each_kind_of_damage_costs_only_its_file(vm, disk):
     assert vm.run(disk, "say saved sh -c 'cat /data/lost+found/*/file'")["saved"] == "below"
 
 
+def test_a_walk_that_never_ends_is_not_repeated_for_ever(vm, disk):
+    """As if each walk had crashed the node: the worker is killed as soon as it has begun."""
+    overwrite(disk, block_of(vm, disk, "/a.example/file") * BLOCK, bytes(SECTOR))
+    told = vm.run(disk, """
+        /init lock /run/cluster/serving@nfs-a &
+        until [ -s /run/cluster/serving@nfs-a ]; do sleep 1; done
+        for round in 1 2 3; do
+            /init as 1001 cat /data/a.example/file
+            /supervisor worker scrub /data /sys/fs/ocfs2/vda/damaged_owners &
+            until [ "$(stat -c %s /data/.scrub/begun/a.example 2>/dev/null)" = $round ]; do :; done
+            kill -9 $!; wait $!
+        done
+        /init as 1001 cat /data/a.example/file
+        /supervisor worker scrub /data /sys/fs/ocfs2/vda/damaged_owners &
+        until [ -e /data/.scrub/damaged/a.example ]; do sleep 1; done
+        say refused /supervisor scrub
+        say requested /supervisor scrub now a.example""")
+    assert told["refused"].startswith("a.example (no path is known)") and "\na.example /file\n" in told["requested"]
+
+
 def test_a_damaged_allocator_still_stops_all_writes(vm, disk):
     overwrite(disk, BLOCK * block_of(vm, disk, "//extent_alloc:0000", r"(?m)^\s+0(?:\s+\d+){3}\s+(\d+)$"), bytes(SECTOR))
     told = vm.run(disk, "mkdir /data/many; for i in $(seq 200); do touch /data/many/a-long-name-for-a-file-$i || break; done")

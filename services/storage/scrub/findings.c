@@ -13,6 +13,7 @@
 #include "src/base/small_file.h"
 
 #define COUNT_BYTES 24
+#define BEGUN_MAX   3 /* a reboot or a power cut ends a walk too */
 
 void damage_add(struct damage *damage, const char *path)
 {
@@ -67,8 +68,8 @@ time_t findings_checked(const char *name)
 
 static bool make_folders(void)
 {
-	static const char *const folders[] = {SCRUB_FOLDER, SCRUB_CHECKED, SCRUB_DAMAGED,
-					      SCRUB_REQUESTS};
+	static const char *const folders[] = {SCRUB_FOLDER, SCRUB_CHECKED, SCRUB_BEGUN,
+					      SCRUB_DAMAGED, SCRUB_REQUESTS};
 
 	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++) {
 		if (mkdir(folders[i], 0700) < 0 && errno != EEXIST) {
@@ -77,6 +78,25 @@ static bool make_folders(void)
 		}
 	}
 	return true;
+}
+
+bool findings_begin(const char *name)
+{
+	const int fd = make_folders() ? open(findings_path(SCRUB_BEGUN, name),
+					     O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)
+				      : -1;
+	const bool may = lseek(fd, 0, SEEK_END) < BEGUN_MAX;
+
+	if (may && (write(fd, "", 1) != 1 || fsync(fd) < 0))
+		log_warn("note the walk of %s", name);
+	if (fd >= 0)
+		close(fd);
+	return may;
+}
+
+void findings_end(const char *name)
+{
+	unlink(findings_path(SCRUB_BEGUN, name));
 }
 
 /* The draft is outside the folder, whose names are all taken for records. */
@@ -108,5 +128,6 @@ bool findings_write(const char *name, const struct damage *damage)
 
 bool findings_request(const char *name, const char *request)
 {
+	findings_end(name);
 	return make_folders() && store(SCRUB_REQUESTS, name, request, strlen(request));
 }

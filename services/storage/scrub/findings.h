@@ -3,6 +3,7 @@
  * too, so it moves with a site's address. The paths are relative to the working directory.
  *
  *   checked/NAME     an empty file, written after each complete walk
+ *   begun/NAME       a byte for each walk that has begun and not ended
  *   damaged/NAME     the number of damaged files, and the first paths; each ends with a NUL
  *   requests/NAME    an operator's request: SCRUB_CHECK or SCRUB_REMOVE. It is deleted when done
  */
@@ -16,6 +17,7 @@
 
 #define SCRUB_FOLDER   ".scrub"
 #define SCRUB_CHECKED  SCRUB_FOLDER "/checked"
+#define SCRUB_BEGUN    SCRUB_FOLDER "/begun"
 #define SCRUB_DAMAGED  SCRUB_FOLDER "/damaged"
 #define SCRUB_REQUESTS SCRUB_FOLDER "/requests"
 #define SCRUB_CHECK    "check"
@@ -40,6 +42,13 @@ bool findings_read(const char *name, struct damage *damage);
 time_t findings_checked(const char *name);
 /* Returns a static buffer. */
 const char *findings_path(const char *folder, const char *name);
+
+/*
+ * A walk that crashes the kernel would be repeated on each data node for ever. So it is noted on the
+ * disk first. False: several walks have not ended, and no further one may begin.
+ */
+bool findings_begin(const char *name);
+void findings_end(const char *name);
 
 /* These return false after a message. */
 /* Stores the result of a walk. */

@@ -29,6 +29,7 @@
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/site/carry.h"
+#include "src/site/quarantine.h"
 #include "src/site/serving.h"
 #include "src/worker/text.h"
 #include "src/worker/worker.h"
@@ -64,11 +65,26 @@ static bool is_ours(const char *name)
 	return site && serving_is(site->address->name, NULL);
 }
 
+/* Only an operator may have a site in quarantine checked. */
+static bool may_check(const char *name)
+{
+	return is_ours(name) && !quarantine_has(name);
+}
+
 /* After a move, each further lock would be taken from the new server. */
 static bool proceed(const char *name)
 {
 	poll(NULL, 0, BATCH_PAUSE_MS);
 	return is_ours(name);
+}
+
+static void record_unknown(const char *name)
+{
+	static struct damage unknown;
+
+	unknown.count = unknown.bytes = 0;
+	damage_add(&unknown, SCRUB_UNKNOWN);
+	cannot_record = !findings_write(name, &unknown);
 }
 
 /* False: it was interrupted. */
@@ -81,7 +97,14 @@ static bool check(const char *name, bool removes)
 			     .removes = removes,
 			     .proceed = proceed,
 			     .quota_bytes = site ? quota_site(site)->bytes : 0};
-	if (!walk_tree(&walk))
+	if (!findings_begin(name)) {
+		log_warnx("%s: its last walks have not ended; `scrub now` tries again", name);
+		record_unknown(name);
+		return true;
+	}
+	const bool complete = walk_tree(&walk);
+	findings_end(name);
+	if (!complete)
 		return false;
 	if (walk.removed)
 		log_info("%s: %lu damaged files removed", name, walk.removed);
@@ -121,7 +144,7 @@ static int recheck(void *owner, int fd, const char *name, int depth)
 	(void)owner;
 	(void)fd;
 	(void)depth;
-	if (is_ours(name) && findings_read(name, &damage) && damage.paths[0] == '/' &&
+	if (may_check(name) && findings_read(name, &damage) && damage.paths[0] == '/' &&
 	    !walk_path_is_damaged(name, damage.paths))
 		check(name, false);
 	return 0;
@@ -155,7 +178,6 @@ static bool has_damage(uint32_t user)
 /* Some errors show only when a file is written. If a second walk finds nothing either, a person must look. */
 static void suspect_user(uint32_t user)
 {
-	static struct damage unknown;
 	const struct cluster_share *repeated = NULL;
 	bool is_site = false;
 
@@ -164,16 +186,13 @@ static void suspect_user(uint32_t user)
 	for (size_t i = 0; i < context.cluster->share_count; i++) {
 		const struct cluster_share *site = &context.cluster->share[i];
 		is_site |= site->user == user;
-		if (site->user != user || !is_ours(site->name) || !check(site->name, false))
+		if (site->user != user || !may_check(site->name) || !check(site->name, false))
 			continue;
 		repeated = is_recent(site_walked_ms[i]) ? site : repeated;
 		site_walked_ms[i] = has_damage(user) ? 0 : loop_now_ms();
 	}
-	if (repeated && !has_damage(user)) {
-		unknown.count = unknown.bytes = 0;
-		damage_add(&unknown, SCRUB_UNKNOWN);
-		cannot_record = !findings_write(repeated->name, &unknown);
-	}
+	if (repeated && !has_damage(user))
+		record_unknown(repeated->name);
 	/* Every walker has uid 0, this one too. */
 	if (!is_site && user != 0 && !is_recent(others_walked_ms)) {
 		others_walked_ms = loop_now_ms();
@@ -236,7 +255,7 @@ static bool continue_round(DIR *round)
 {
 	for (const struct dirent *entry; (entry = readdir(round));) {
 		const char *name = entry->d_name;
-		if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && is_ours(name) &&
+		if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && may_check(name) &&
 		    llabs(time(NULL) - findings_checked(name)) >= WEEK_S) {
 			check(name, false);
 			return true;
