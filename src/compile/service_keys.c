@@ -674,6 +674,8 @@ const struct key service_keys[] = {
 	 "sign",
 	 OPTIONAL(OPTIONAL_SLICE_CPU_MAX), KIND_NUMBER, .at = DEF(slice.cpu_max_percent),
 	 .least = 1, .most = 102400, .none = "none", .words = "percent", .needs = "slice"},
+	{"slice-freezer", "none", "uid that may freeze the slice, by its `cgroup.freeze`", 0,
+	 KIND_NUMBER, .at = DEF(slice.freezer), .least = 1, .most = INT32_MAX, .needs = "slice"},
 	{"notify-from", "`all`",
 	 "processes that may send sd_notify messages: `all` of the service, or only the `main` one",
 	 NO_GROUP, KIND_EITHER, .at = DEF(notify_from_main), .words = "all main"},

@@ -116,6 +116,7 @@ struct slice {
 	const char *name;	   /* NULL: it is in none */
 	uint64_t memory_max_bytes; /* 0: no limit; likewise the next */
 	uint32_t cpu_max_percent;  /* of one processor */
+	uint32_t freezer;	   /* the uid that may freeze it; 0: only root */
 };
 
 /* What its processes may ask the supervising process for: at the control socket, and by signals. */

@@ -396,6 +396,9 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 	struct setting setting[SETTINGS];
 	settings_of(service, setting);
 	lift_slice_limits(cgroup_fd, &service->slice);
+	/* After a failure, that user gets an error when it tries. */
+	if (service->slice.freezer)
+		fchownat(cgroup_fd, "../cgroup.freeze", service->slice.freezer, (gid_t)-1, 0);
 	for (size_t i = 0; i < SETTINGS; i++) {
 		const struct setting *s = &setting[i];
 		if (s->text[0] == '\0')

@@ -160,10 +160,12 @@ static void only_many_requests_for_a_long_time_are_an_alarm(void **state)
 	assert_string_equal(after_requests(STEP_MS, 1000), "");
 	assert_string_equal(after_requests(2 * USAGE_BUSY_MS, USAGE_REQUESTS - 1), "");
 	assert_string_equal(after_requests(USAGE_BUSY_MS, USAGE_REQUESTS),
-			    "site-limit: a.example keeps 16 or more requests at its file server "
-			    "(keys workers, processes)");
+			    "site-limit: a.example keeps 16 or more requests at its file server, "
+			    "and is throttled beside other sites");
+	/* The throttle itself lowers its requests. That must not end it. */
+	assert_string_not_equal(after_requests(4 * USAGE_BUSY_MS, USAGE_REQUESTS / 4), "");
 	sample.waited_ms = 0; /* it was remounted */
-	assert_string_equal(after(STEP_MS, 0), "");
+	assert_string_equal(after_requests(USAGE_THROTTLE_MS, 0), "");
 }
 
 static void a_site_is_charged_only_for_its_own_mount(void **state)

@@ -4,6 +4,7 @@ On the settings of `cluster create`, WordPress has two bad neighbours: one runs 
 damaged directory and a damaged table. The tests build on each other.
 """
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -28,6 +29,9 @@ DAMAGED, RANDOM = "shop.example", "b.example"
 FILES = {"orders.txt": b"twelve boxes", "sound.txt": b"sound", **{f"pictures/a-picture-with-a-long-name-{n}.txt": b"%d" % n for n in range(120)},
          "sql.php": b"""<?php $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));
                         $rows = $db->query($_GET['q']); echo $rows === true ? 'done' : $rows->fetch_row()[0];"""}
+
+FLOOD = """for ($i = 0; $i < 40 && pcntl_fork(); $i++) ;
+for ($file = fopen("flood-$i", "w"); !file_exists("calm"); clearstatcache()) { rewind($file); fwrite($file, "x"); fsync($file); }"""
 
 
 class Provider:
@@ -131,6 +135,27 @@ def test_wordpress_saves_posts_beside_them_while_each_data_node_loses_power(prov
     measured("random file operations; interruptions", (provider.generator.operations, provider.generator.interruptions))
     assert provider.generator.faults == []
     provider.has_all_posts()
+
+
+def test_a_site_that_takes_all_nfs_slots_is_throttled(provider):
+    """Its neighbours on that php node waited for a slot with each request."""
+    cluster = provider.cluster
+
+    def frozen(site):
+        return cluster.read("php1", f"/sys/fs/cgroup/supervisor/slice={site}/cgroup.freeze") == "1\n"
+
+    with concurrent.futures.ThreadPoolExecutor() as beside:
+        flood = beside.submit(cluster.ctl, "php1", "run", RANDOM, "--", "php", "-r", FLOOD, timeout=UP_S)
+        try:
+            provider.until("the alarm", lambda: f"{RANDOM} keeps 16 or more requests" in cluster.ctl("php1", "why").out or flood.done())
+            wait_for("a pause of that site", lambda: frozen(RANDOM))
+            assert not any(frozen("wordpress.example") for _ in range(20))
+            provider.publish("beside-a-flood")
+        finally:
+            cluster.send("data2", RANDOM, {"calm": b""})
+    assert flood.result().code == 0
+    provider.until("its end", lambda: "keeps 16" not in cluster.ctl("php1", "why").out)
+    assert not frozen(RANDOM)
 
 
 def test_the_backup_says_what_it_lacks_and_a_restore_replaces_it(provider):

@@ -27,6 +27,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/meters.h"
 #include "services/php/php-cgi/mount_usage.h"
+#include "services/php/php-cgi/throttle.h"
 #include "services/php/php-cgi/usage.h"
 #include "services/php/php-cgi/workers.h"
 #include "src/base/log.h"
@@ -273,8 +274,10 @@ static void read_site(const struct node *node, const struct sites *before, struc
 	sample.meters_max = site->limits;
 	sample.meters = meters_read(&node->meters, now->cgroup[i]);
 	sample.waited_ms = mount->waited_ms;
-	if (!before) /* what happened before this process started may be days old */
+	if (!before) { /* what happened before this process started may be days old */
 		site->usage.last = sample;
+		throttle_thaw(dirfd(node->tree), site->name);
+	}
 	metrics_put_site("cpu_percent", site->name, usage_cpu_pct(&site->usage.last, &sample));
 	usage_update(&site->usage, &sample, processors());
 	if (usage_is_stuck(&site->usage))
@@ -342,15 +345,22 @@ static void open_tree(struct node *node)
 		fatal("watch the cgroup of all services");
 }
 
-static void wait_for_next_reading(struct node *node)
+static void wait_for_next_reading(struct node *node, const struct sites *sites)
 {
 	static struct sites listed;
+	const char *throttled[SITES_MAX];
+	size_t count = 0;
 	const uint64_t end_ms = loop_now_ms() + INTERVAL_MS;
 	struct pollfd wait[] = {{.fd = node->new_cgroups, .events = POLLIN},
 				{.fd = node->reload_signal, .events = POLLIN}};
 
+	for (size_t i = 0; i < sites->count; i++)
+		if (sites->count > 1 && usage_is_throttled(&sites->site[i].usage))
+			throttled[count++] = sites->site[i].name;
 	for (uint64_t now_ms; (now_ms = loop_now_ms()) < end_ms;) {
-		poll(wait, 2, (int)(end_ms - now_ms));
+		if (count > 0)
+			throttle_pause(dirfd(node->tree), throttled, count);
+		poll(wait, 2, count > 0 ? THROTTLE_RUN_MS : (int)(end_ms - now_ms));
 		if (worker_pause(&node->context, node->reload_signal, 0))
 			list_sites(node, &listed);
 		limit_new_slices(node);
@@ -376,7 +386,7 @@ int site_limits_worker(int argc, char **argv)
 	const bool complete = argc == 2 && start_meters(&node);
 	read_sites(&node, NULL, before);
 	worker_ready();
-	for (;; wait_for_next_reading(&node)) {
+	for (;; wait_for_next_reading(&node, before)) {
 		read_sites(&node, before, now);
 		snprintf(alarm, sizeof(alarm), "%s", complete ? "" : INCOMPLETE);
 		for (size_t i = 0; i < now->count; i++)

@@ -42,10 +42,24 @@ bool usage_is_stuck(const struct usage *usage)
 	return usage->stalled_ms >= USAGE_STALL_MS;
 }
 
-static bool has_many_requests(const struct usage_sample *before, const struct usage_sample *now)
+bool usage_is_throttled(const struct usage *usage)
 {
-	return before->at_ms != 0 &&
-	       now->waited_ms >= before->waited_ms + USAGE_REQUESTS * (now->at_ms - before->at_ms);
+	return usage->last.at_ms < usage->throttled_until_ms;
+}
+
+/* A throttled site runs for a quarter of the time, so a quarter of the requests prolongs that. */
+static void update_requests(struct usage *usage, const struct usage_sample *now)
+{
+	const struct usage_sample *before = &usage->last;
+	const uint64_t passed_ms = now->at_ms - before->at_ms;
+	const uint64_t many = usage_is_throttled(usage) ? USAGE_REQUESTS / 4 : USAGE_REQUESTS;
+
+	if (before->at_ms == 0 || now->waited_ms < before->waited_ms + many * passed_ms)
+		usage->many_requests_ms = 0;
+	else
+		usage->many_requests_ms += passed_ms;
+	if (usage->many_requests_ms >= USAGE_BUSY_MS)
+		usage->throttled_until_ms = now->at_ms + USAGE_THROTTLE_MS;
 }
 
 static void update_meters(struct usage *usage, const struct usage_sample *now)
@@ -101,9 +115,7 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 		usage->processes_until_ms = now->at_ms + USAGE_ALARM_MS;
 	usage->busy_ms =
 		is_busy(before, now, processors) ? usage->busy_ms + now->at_ms - before->at_ms : 0;
-	usage->many_requests_ms = has_many_requests(before, now)
-					  ? usage->many_requests_ms + now->at_ms - before->at_ms
-					  : 0;
+	update_requests(usage, now);
 	update_meters(usage, now);
 	usage->last = *now;
 }
@@ -149,11 +161,11 @@ void usage_describe(const struct usage *usage, const char *site, char *text, siz
 	if (now->at_ms < usage->lost_locks_until_ms)
 		add_phrase(text, bytes, "%s lost file locks: its file server had forgotten them",
 			   site);
-	if (usage->many_requests_ms >= USAGE_BUSY_MS)
-		add_phrase(
-			text, bytes,
-			"%s keeps %d or more requests at its file server (keys workers, processes)",
-			site, USAGE_REQUESTS);
+	if (usage_is_throttled(usage))
+		add_phrase(text, bytes,
+			   "%s keeps %d or more requests at its file server, and is throttled "
+			   "beside other sites",
+			   site, USAGE_REQUESTS);
 	if (usage->busy_ms >= USAGE_BUSY_MS && now->cpu_max_pct)
 		add_phrase(text, bytes, "%s uses all its %u%% of a processor (key cpu)", site,
 			   now->cpu_max_pct);

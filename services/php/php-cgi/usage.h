@@ -8,10 +8,11 @@
 
 #include "services/php/php-cgi/meters.h"
 
-#define USAGE_ALARM_MS 600000 /* an alarm lasts so long after the last error of the site */
-#define USAGE_BUSY_MS  30000  /* a site that computes for less time raises no alarm */
-#define USAGE_STALL_MS 10000  /* a site that only reloads its code for so long is out of memory */
-#define USAGE_REQUESTS 16     /* at once. A file server gives a node about 30 slots */
+#define USAGE_ALARM_MS	  600000 /* an alarm lasts so long after the last error of the site */
+#define USAGE_BUSY_MS	  30000	 /* a site that computes for less time raises no alarm */
+#define USAGE_STALL_MS	  10000 /* a site that only reloads its code for so long is out of memory */
+#define USAGE_REQUESTS	  16	/* at once. A file server gives a node about 30 slots */
+#define USAGE_THROTTLE_MS 30000
 
 /* One reading. A limit of 0 is none. Counts are totals, and start again with a new cgroup. */
 struct usage_sample {
@@ -37,8 +38,9 @@ struct usage {
 	uint64_t memory_until_ms, processes_until_ms; /* the alarm lasts until then */
 	uint64_t meters_until_ms[METER_KINDS], lost_locks_until_ms;
 	uint64_t many_requests_ms; /* USAGE_REQUESTS or more for so long */
-	uint64_t busy_ms;	   /* at its processor limit for so long */
-	uint64_t stalled_ms;	   /* only reloading its code for so long */
+	uint64_t throttled_until_ms;
+	uint64_t busy_ms;    /* at its processor limit for so long */
+	uint64_t stalled_ms; /* only reloading its code for so long */
 };
 
 /* Of one processor, between two readings. */
@@ -49,6 +51,8 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
  * left to drop. Before that, a site can spend minutes dropping PHP's code and reading it again.
  */
 bool usage_is_stuck(const struct usage *usage);
+/* Whether it must leave the file server to its neighbours for a part of the time (throttle.h). */
+bool usage_is_throttled(const struct usage *usage);
 /* Appends to `text` one phrase for each limit that the site is at, with the key that changes it. */
 void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes);
 
