@@ -10,19 +10,21 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import time
 
 import pytest
 
 import disks
-from nodes import BUILD, UP_S, of_role, own_machines, recipe, wait_for
+from nodes import BUILD, TOP, UP_S, of_role, own_machines, recipe, wait_for
 from random_site import RandomSite
 from scripted import BLOCK, overwrite
 from test_customer import OUTSIDE, free_port, lead
 
-import peers
-from blog import Blogger
-from wiki import picture
+sys.path += [os.path.join(TOP, "tests", folder) for folder in ("helpers", "system")]
+import peers  # noqa: E402
+from blog import Blogger  # noqa: E402
+from wiki import picture  # noqa: E402
 
 PATIENCE_S = 600
 DAMAGED, RANDOM = "shop.example", "b.example"
