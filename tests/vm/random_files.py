@@ -26,8 +26,9 @@ HERE = TOP / "tests/vm"
 DISK_MIB = 128  # the product gives such a disk journals of 8 MiB, and each node a window of 2 MiB
 SECONDS_PER_OPERATION = 5  # only a hang takes so long
 QUOTA_FILE_SIZE = "[INODE_SPARSE_SIZE] Inode 12 "  # the kernel reserves blocks past the end of the quota file
-# OCFS2 also logs some right results: EFBIG, ENOSPC, ENOTEMPTY, EOPNOTSUPP and EDQUOT.
-FILESYSTEM_ERROR = re.compile(r"(?m)(?:OCFS2: ERROR|\w+:\d+ ERROR: (?!.* = -(?:27|28|39|95|122)$)|JBD2: (?!Ignoring recovery)|Quota error).*$")
+# OCFS2 also logs right results: EFBIG, ENOSPC, ENOTEMPTY, EOPNOTSUPP, EDQUOT, and in races ENOENT, EEXIST and ESTALE.
+FILESYSTEM_ERROR = re.compile(r"(?m)(?:OCFS2: ERROR|\w+:\d+ ERROR: (?!.* = -(?:2|17|27|28|39|95|116|122)$)"
+                              r"|JBD2: (?!Ignoring recovery)|Quota error).*$")
 
 
 def compile_program(program: pathlib.Path, *sources: pathlib.Path) -> pathlib.Path:

@@ -204,7 +204,7 @@ static bool apply(struct pair file, struct change change)
 		adopt_refused(file, &change);
 	else
 		write_model(file, bytes, change.length, change.at);
-	if (change.way >= MAPPED)
+	if (change.way >= DIRECT) /* OCFS2 does not store the time of a direct overwrite */
 		touch(file);
 	return !error;
 }
