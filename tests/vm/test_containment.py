@@ -16,6 +16,7 @@ import time
 import pytest
 
 import disks
+import lone
 from nodes import BUILD, TOP, UP_S, of_role, own_machines, recipe, wait_for
 from random_site import RandomSite
 from scripted import BLOCK, overwrite
@@ -42,7 +43,7 @@ class Provider:
         self.author = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
         self.author.log_in(recipe.application.USER, cluster.password())
         self.author.choose_permalinks()
-        self.tools = disks.Tools(os.path.join(cluster.image("data"), "initrd"), os.path.join(cluster.directory, "tools"))
+        self.tools = disks.Tools(os.path.join(lone.bake(cluster.directory, "data"), "initrd"), os.path.join(cluster.directory, "tools"))
 
     def client(self, *words, code=0):
         return self.cluster.demo("client", *words, code=code, timeout=UP_S)
