@@ -131,6 +131,7 @@ def test_the_cluster_comes_up_without_the_site_whose_request_is_fatal(faulty, fa
     if fault == "bug":  # the local walkers leave its files alone
         cluster.ctl("data1", "restart", "quota-recount", timeout=240)
         assert f"{SITE}: no exact count" in cluster.do("data1", "log", "quota-recount")
+        cluster.do("data1", "stop", "quota-recount")  # a failed service keeps its node from being ready
     resume(cluster)
     if fault == "panic":  # what an operator does when only the kernel's report names the site
         thread = re.search(r"Comm: (nfsd/\d+)", cluster.do("data1", "log", "last-crash"))[1]
