@@ -134,6 +134,7 @@ static const struct codec_layout slice = LAYOUT(
 	TEXT_OR_NULL(name),
 	BYTES(memory_max_bytes),
 	BYTES(cpu_max_percent),
+	BYTES(freezer),
 );
 #undef T
 

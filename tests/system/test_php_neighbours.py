@@ -6,11 +6,13 @@ Limits of memory need the kernel of the images: tests/vm/test_3_php_neighbours.p
 import json
 import os
 import pathlib
+import subprocess
 import sys
 
 import pytest
 
 from supervised import SANITIZED, TOP, wait_for
+from test_health import cgroup_of
 from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, pytestmark, shipped  # noqa: F401
 
 SECRETS = pathlib.Path(TOP, "tests/vm/site/secrets.php").read_text(encoding="utf-8")
@@ -87,6 +89,18 @@ def test_why_names_the_site_that_has_filled_its_tmp(node):
     wait_for("the alarm", lambda: alarm in node.ctl("why").stdout)
     ask(node, "b.example", "clear.php")
     wait_for("its end", lambda: "site-limit" not in node.ctl("why").stdout)
+
+
+@product_only
+def test_site_limits_may_freeze_a_site_and_change_nothing_else_of_it(node):
+    cgroup = cgroup_of(node.outside(node.status("php-cgi@a.example")["pid"]))
+    if not cgroup or "slice=" not in cgroup:
+        pytest.skip("no cgroups here")
+    sandbox = ["nsenter", f"--target={node.outside(node.status('site-limits')['pid'])}", "--mount", "--setuid=803", "--setgid=803"]
+
+    def may_write(name):
+        return subprocess.run([*sandbox, "sh", "-c", f": >>'{os.path.dirname(cgroup)}/{name}'"], check=False).returncode == 0
+    assert may_write("cgroup.freeze") and not may_write("cgroup.procs") and not may_write("cgroup.kill")
 
 
 @product_only
