@@ -130,7 +130,7 @@ def test_wordpress_saves_posts_beside_them_while_each_data_node_loses_power(prov
         provider.publish("beside")
         for node in of_role("data"):
             cluster.demo("kill", node)
-            provider.until("the front page", lambda: cluster.get("/", "wordpress.example", 120)[0] == 200)
+            provider.until("the front page", lambda: cluster.get("/", f"127.0.0.1:{cluster.port}", 120)[0] == 200)
             provider.publish(f"without-{node}")
             provider.until("the alarm on the survivor", lambda: DAMAGED in cluster.do(*{*of_role("data")} - {node}, "status", "scrub", "--json"))
             cluster.demo("start", node)
@@ -179,5 +179,5 @@ def test_the_backup_says_what_it_lacks_and_a_restore_replaces_it(provider):
 
 def test_one_command_repairs_the_rest(provider):
     assert "the filesystem is sound" in provider.client("cluster", "repair", "--yes").stdout
-    provider.until("the front page", lambda: provider.cluster.get("/", "wordpress.example", 120)[0] == 200)
+    provider.until("the front page", lambda: provider.cluster.get("/", f"127.0.0.1:{provider.cluster.port}", 120)[0] == 200)
     provider.has_all_posts()
