@@ -124,6 +124,17 @@ def test_a_directory_that_changes_while_it_is_listed_is_not_taken_for_damaged(vm
     assert (told["removed"], told["resumed"], told["owners"]) == ("", "", "")
 
 
+@pytest.mark.parametrize("stock", [False, True])
+def test_a_file_can_be_linked_after_the_server_has_forgotten_its_name(vm, disk, stock):
+    """After a takeover, link() failed with ENOENT. The bind mount keeps the name in the client's cache alone."""
+    told = vm.run(disk, """
+        cd /srv/a.example; touch /kept; mount --bind sound /kept
+        for i in 1 2; do sync; echo 2 >/proc/sys/vm/drop_caches; done
+        say linked sh -c 'ln sound second && cat second'
+        cd /; umount /kept""", stock=stock)
+    assert (told["linked"] == "sound") != stock
+
+
 @pytest.mark.parametrize("seed", range(2))
 def test_random_sectors_of_one_site_leave_its_neighbour_alone(vm, disk, seed):
     chance = random.Random(seed)

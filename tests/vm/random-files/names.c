@@ -71,7 +71,9 @@ static bool on_both(struct request request)
 	if (is_refusal(real) || !has_model())
 		return real == 0;
 	const int model = error_of(perform(run.top.model, &request));
-	if (run.resent && model == 0 && (real == EEXIST || real == ENOENT))
+	const bool removes =
+		request.call == RMDIR || request.call == UNLINK || request.call == RENAME;
+	if (run.resent && model == 0 && real == (removes ? ENOENT : EEXIST))
 		printf("resent: %s\n", names[request.call]); /* comparisons show if it was done */
 	else
 		expect_equal(real, model);
