@@ -25,9 +25,13 @@
 #include "services/operation/site/feature.h"
 #include "services/operation/syslog/feature.h"
 #include "services/operation/updates/feature.h"
+#include "services/php/access-log/feature.h"
 #include "services/php/apache/feature.h"
+#include "services/php/limits/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/shell/feature.h"
+#include "services/php/tasks/feature.h"
+#include "services/php/versions/feature.h"
 #include "services/php/wake/feature.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/import/feature.h"
@@ -57,7 +61,9 @@ const struct feature *const features[] = {
 	&scrub_feature,	       &settings_feature,
 	&site_feature,	       &backup_feature,
 	&database_feature,     &mail_feature,
-	&php_cgi_feature,      &apache_feature,
+	&versions_feature,     &php_cgi_feature,
+	&limits_feature,       &tasks_feature,
+	&access_log_feature,   &apache_feature,
 	&shell_feature,	       &wake_feature,
 	&lighttpd_feature,     &nginx_feature,
 	&page_cache_feature,   &backends_feature,

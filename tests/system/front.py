@@ -41,7 +41,7 @@ class Front(test_web_server.Site):
         self.change("wake/wake", "/run/supervisor", "@RUN@")
         self.change("php-cgi/php-cgi@", "/run/supervisor", "@RUN@")
         self.change("backends/backends", "ready = notify", "ready = now")  # it waits for the gossip
-        self.change("php-cgi/access-logs", "@access-logs ", "@access-logs --every=1 ")
+        self.change("access-log/access-logs", "@access-logs ", "@access-logs --every=1 ")
         # This node's datagrams come from web1's address. It would repeat its own hits, and refill a purged cache.
         self.change("page-cache/page-warm", " %{addresses.web}", " 127.0.0.5")
         self.write_cluster(cluster)

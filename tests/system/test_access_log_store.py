@@ -19,8 +19,8 @@ def node():
     """It is the data node as well."""
     front = Front(sites(a="closed = /secret", b="page-cache = 1h", c="", d="", e=""), idle_stop="1s")
     for old, new in (("%{address}:", "127.0.0.3:"), ("/data", "/srv"), (" share-dirs", "")):
-        front.change("php-cgi/access-log-store", old, new)
-    front.change("php-cgi/access-logs", "ready =", "wants = access-log-store\nready =")
+        front.change("access-log/access-log-store", old, new)
+    front.change("access-log/access-logs", "ready =", "wants = access-log-store\nready =")
     with front, open(f"{front.supervised.run}/cluster/serving@nfs", "w", buffering=1) as front.serving:
         front.serving.write("1\n")
         fcntl.lockf(front.serving, fcntl.LOCK_EX)

@@ -31,7 +31,7 @@ class Tasks(Site):
         if tasks == TASKS and time.time() % 60 > 30:
             time.sleep(61 - time.time() % 60)  # so that no minute ends meanwhile, in which all would be due again
         # The supervisor's own directory lies in /tmp here, where the service is to tell how it is.
-        service = of("php-cgi", "cron@").replace("private-tmp = yes\n", "").replace("writable = ", "writable = /tmp ")
+        service = of("tasks", "cron@").replace("private-tmp = yes\n", "").replace("writable = ", "writable = /tmp ")
         services = {"cron@": service, "network": NOTHING}
         super().__init__(services, "log cron@%{shares.cron}", {f"{SHARE}/task.php": TASK}, more=tasks)
 

@@ -71,7 +71,7 @@ class Hosting(Databases):
 def hosting(tmp_path_factory):
     php = Customers(tmp_path_factory.mktemp("php"))
     php.write("services/command@.service",
-              of("php-cgi", "command@").replace("%{share.database}", f"DB_HOST=127.0.0.1 DB_NAME={NAME} DB_PASSWORD={password(SITE)}"))
+              of("tasks", "command@").replace("%{share.database}", f"DB_HOST=127.0.0.1 DB_NAME={NAME} DB_PASSWORD={password(SITE)}"))
     made = Hosting(tmp_path_factory.mktemp("data"))
     with php:
         try:

@@ -83,7 +83,7 @@ def test_no_descendant_outlives_its_command(site):
 
 def test_commands_have_the_sandbox_of_scheduled_tasks():
     def sandbox(name):
-        text = pathlib.Path(TOP, f"services/php/php-cgi/{name}@.service").read_text().replace("cron-mail-", "command@")
+        text = pathlib.Path(TOP, f"services/php/tasks/{name}@.service").read_text().replace("cron-mail-", "command@")
         text = text.replace(" /usr/bin/mariadb /usr/bin/mariadb-dump /bin/gzip", "")
         return [line for line in text.partition("\nuser =")[2].splitlines() if not line.startswith(("#", "seccomp", "hidden"))]
 

@@ -83,7 +83,7 @@ def test_workers_follow_the_load_and_a_busy_site_stays():
 def test_a_site_does_not_rest_while_a_page_works_after_its_response():
     """wp-cron.php does that. Its work was once ended with the site's services."""
     node = Front(sites(a="", b=""), idle_stop="1s")
-    node.change("php-cgi/access-logs", "--every=1 ", "--every=9999 ")  # its lines would wake the sites
+    node.change("access-log/access-logs", "--every=1 ", "--every=9999 ")  # its lines would wake the sites
     with node:
         node.file("a.example", "job.php", HOLD.replace("<?php", "<?php ignore_user_abort(true); fastcgi_finish_request();") + "touch('done.txt');")
         assert node.ask("/job.php", "a.example").status == 200

@@ -45,7 +45,7 @@ class Customers(Site):
 
         super().__init__({"network": NOTHING, "ssh-store": NOTHING, "ssh-users": of("ssh", "ssh-users"), "ssh@": of("ssh", "ssh@"),
                           "ssh-forward@": of("ssh", "ssh-forward@").replace("0.0.0.0", "127.0.0.1").replace("%{listen6}", "::1"),
-                          "transfer@": of("ssh", "transfer@"), "command@": of("php-cgi", "command@")},
+                          "transfer@": of("ssh", "transfer@"), "command@": of("tasks", "command@")},
                          "log ssh-forward@%{ssh} ssh@%{ssh} transfer@%{shares.ssh} command@%{shares}")
         change_cluster(self, top=f"backup-key = {self.keys['backups']}", a=f"ssh-key = {self.keys['ann']}",
                        b=f"ssh-key = {self.keys['ann']}\nssh-key = {self.keys['bob']}")

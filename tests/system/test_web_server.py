@@ -146,7 +146,7 @@ class Site:
         self.port = free_port()
         ports = {f"port_{name}": free_port_below(32768) for name in "abcde"}
         files = {"cluster.conf": f"php-version = {PHP_VERSION}\n" + cluster.format(**ports)}
-        for folder in ("lighttpd", "php-cgi"):
+        for folder in ("lighttpd", "php-cgi", "access-log"):
             files.update(shipped(folder, self.place, self.port, own))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "src/base/arena.h"
-#include "services/php/php-cgi/crontab.h"
+#include "services/php/tasks/crontab.h"
 
 static struct arena arena;
 static struct config_report report;

@@ -10,7 +10,7 @@
 #include "services/operation/backup/record.h"
 #include "services/operation/monitor/history.h"
 #include "services/operation/notify/ledger.h"
-#include "services/php/php-cgi/traffic.h"
+#include "services/php/access-log/traffic.h"
 #include "src/syntax/moment.h"
 
 #define HOUR	 ((time_t)3600)

@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "services/php/php-cgi/mount_usage.h"
-#include "services/php/php-cgi/usage.h"
+#include "services/php/limits/mount_usage.h"
+#include "services/php/limits/usage.h"
 
 #define STEP_MS 5000
 

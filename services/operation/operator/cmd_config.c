@@ -8,7 +8,7 @@
 #include "services/operation/settings/copy.h"
 #include "services/operation/site/feature.h"
 #include "services/operation/site/site_edit.h"
-#include "services/php/php-cgi/version.h"
+#include "services/php/versions/version.h"
 #include "services/web/lighttpd/site.h"
 #include "src/base/log.h"
 #include "src/clusterfile/current.h"

@@ -9,28 +9,16 @@
 #include "src/cli/verbs.h"
 
 static const struct php_site defaults = {.memory_bytes = PAGE_MEMORY_DEFAULT,
-					 .processes = 512,
-					 .sockets = 2048,
 					 .upload_bytes = 64 << 20};
 
 static const struct verb verbs[] = {
 	{"fcgi", cmd_fcgi, "ADDRESS:PORT SCRIPT [QUERY]", "send a request directly to a php node",
 	 .role = VERB_ADMIN},
-	{"run", cmd_run, "SITE php|sh [ARGUMENT...]", "run a command in a site's sandbox",
-	 .role = VERB_ADMIN, .node = "php", .service = "turn-away"},
 	{0},
 };
 
 static const struct worker workers[] = {
-	{"access-log", access_log_worker},
-	{"access-log-store", access_log_store_worker},
-	{"access-logs", access_logs_worker},
 	{"warm-up", warm_up_worker},
-	{"cron", cron_worker},
-	{"command", command_worker},
-	{"old-logs", old_logs_worker},
-	{"site-limits", site_limits_worker},
-	{"php-versions", php_versions_worker},
 	{0},
 };
 
@@ -55,10 +43,8 @@ static const char *warn_of_memory(const struct cluster *cluster, const struct cl
 }
 
 const struct feature php_cgi_feature = {
-	.keys[KEYS_TOP] = {php_top_keys, sizeof(struct php_cluster)},
 	.keys[KEYS_SITE] = {php_keys, sizeof(struct php_site), &defaults},
 	.resolve = php_resolve,
-	.warn = php_warn,
 	.warn_of_machine = warn_of_memory,
 	.variables = php_variables,
 	.verbs = verbs,

@@ -6,8 +6,8 @@
 #include <sys/param.h>
 #include <sys/wait.h>
 
-#include "services/php/php-cgi/crontab.h"
-#include "services/php/php-cgi/feature.h"
+#include "services/php/tasks/crontab.h"
+#include "services/php/tasks/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/wake/probe.h"
 #include "services/php/wake/relay.h"
@@ -133,7 +133,7 @@ static void note_tasks(struct waker *w)
 
 	w->tasks_until = minute;
 	for (size_t i = 0; after < minute && i < cluster->share_count; i++) {
-		const struct words *tasks = &php_site(&cluster->share[i])->cron;
+		const struct words *tasks = &tasks_site(&cluster->share[i])->cron;
 		struct crontab table = {.shell = site_has_shell(&cluster->share[i])};
 		for (size_t k = 0; w->site_at[cluster->share[i].port] && k < tasks->count; k++)
 			w->sleeper[i].task_due |=

@@ -5,7 +5,7 @@
 
 #include "services/sites/import/htaccess_file.h"
 #include "services/web/lighttpd/feature.h"
-#include "services/php/php-cgi/php_settings.h"
+#include "services/php/versions/php_settings.h"
 #include "src/syntax/lines.h"
 
 #define DAY_S	     86400

@@ -1,0 +1,197 @@
+/* Worker `@access-log-store DIRECTORY`, and its client. The site may have put anything into its
+ * folder of logs. */
+#include "services/php/access-log/access-log-store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <grp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "services/php/access-log/feature.h"
+#include "src/base/log.h"
+#include "src/base/socket.h"
+#include "src/base/subprocess.h"
+#include "src/base/tree.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
+#include "src/worker/worker.h"
+
+#define PORT	     498
+#define LISTENER     3
+#define CONNECT_S    2
+#define PATIENCE_S   20
+#define CHILDREN_MAX 32
+#define KEPT_S	     (31L * 86400)
+#define NAMES_MAX    1000 /* that are looked at in the folder */
+#define RECALL_MS    100
+#define RECALL_TRIES 20
+
+struct head {
+	char site[NAME_BYTES];
+	uint32_t bytes;
+};
+_Static_assert(sizeof(struct head) == 36, "the format of access-log-store.h");
+
+static enum store_result send_to(struct in_addr node, const struct head *head, const char *lines)
+{
+	const int fd = socket_connect_tcp(node, PORT, CONNECT_S);
+	const struct timeval patience = {.tv_sec = PATIENCE_S};
+	char response = 0;
+
+	if (fd < 0) /* EPERM: an operator's copy of an earlier access-logs.service */
+		return errno == ECONNREFUSED || errno == EPERM ? STORE_ABSENT : STORE_ELSEWHERE;
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	if (socket_send_all(fd, head, sizeof(*head)) &&
+	    socket_send_all(fd, lines, ntohl(head->bytes)))
+		socket_receive(fd, &response, 1);
+	close(fd);
+	if (response == STORE_ELSEWHERE)
+		return STORE_ELSEWHERE;
+	return response == STORE_DONE ? STORE_DONE : STORE_FAILED;
+}
+
+enum store_result access_log_store(const struct cluster *cluster, const char *site,
+				   const char *lines, size_t bytes)
+{
+	struct head head = {.bytes = htonl((uint32_t)bytes)};
+	bool absent = false;
+
+	snprintf(head.site, sizeof(head.site), "%s", site);
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		if (strcmp(cluster->node[i].role, "data") != 0)
+			continue;
+		const enum store_result result =
+			send_to(cluster->node[i].address.address, &head, lines);
+		if (result == STORE_DONE || result == STORE_FAILED)
+			return result;
+		absent |= result == STORE_ABSENT;
+	}
+	return absent ? STORE_ABSENT : STORE_ELSEWHERE;
+}
+
+struct file_name {
+	char text[32];
+};
+
+static struct file_name log_of_day(time_t when)
+{
+	struct file_name name;
+
+	strftime(name.text, sizeof(name.text), "access-%F.log", gmtime(&when));
+	return name;
+}
+
+static int delete_if_old(void *seen, int folder, const char *name, int depth)
+{
+	(void)depth;
+	if (fnmatch("access-2*-*-*.log", name, 0) == 0 &&
+	    strcmp(name, log_of_day(time(NULL) - KEPT_S).text) < 0)
+		unlinkat(folder, name, 0);
+	return ++*(unsigned *)seen == NAMES_MAX;
+}
+
+/* EAGAIN: nfsd recalls the delegation of a client that has read the file. */
+static int open_today(int folder)
+{
+	for (int tries = 1;; tries++) {
+		const int fd =
+			openat(folder, log_of_day(time(NULL)).text,
+			       O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0644);
+		if (fd >= 0 || errno != EAGAIN || tries == RECALL_TRIES)
+			return fd;
+		poll(NULL, 0, RECALL_MS);
+	}
+}
+
+/* The process ends afterwards, as the site's user. False with errno. */
+static bool append(const char *directory, const struct cluster_share *site, const char *lines,
+		   size_t bytes)
+{
+	const int root = tree_open_path(directory);
+	struct stat st;
+
+	if (root < 0 || setgroups(0, NULL) < 0 || setgid(site->user) < 0 || setuid(site->user) < 0)
+		return false;
+	const int top = tree_open(root, site->name);
+	if (top < 0 || (mkdirat(top, LOGS, 0750) < 0 && errno != EEXIST))
+		return false;
+	const int folder = tree_open(top, LOGS);
+	if (folder < 0)
+		return false;
+	tree_walk(folder, 0, &(unsigned){0}, delete_if_old); /* first: the quota may be full */
+	const int fd = open_today(folder);
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return false;
+	errno = S_ISREG(st.st_mode) ? EDQUOT : EINVAL; /* a short write sets none */
+	return S_ISREG(st.st_mode) && write(fd, lines, bytes) == (ssize_t)bytes && fsync(fd) == 0;
+}
+
+static enum store_result serve(int client, const struct cluster *cluster, const char *directory)
+{
+	static char lines[STORE_BYTES_MAX];
+	struct head head;
+
+	if (socket_receive_all(client, &head, sizeof(head)) <= 0 || head.site[NAME_BYTES - 1] ||
+	    ntohl(head.bytes) > sizeof(lines) ||
+	    socket_receive_all(client, lines, ntohl(head.bytes)) <= 0)
+		return STORE_FAILED;
+	const struct cluster_share *site = cluster_find_share(cluster, head.site);
+	if (!site || !site_can_rest(site) || site->suspended ||
+	    !serving_is(site->address->name, NULL))
+		return STORE_ELSEWHERE;
+	if (append(directory, site, lines, ntohl(head.bytes)))
+		return STORE_DONE;
+	log_warn("%s: write into " LOGS, site->name);
+	return STORE_FAILED;
+}
+
+/* Whether a child was started. */
+static bool accept_client(const struct cluster *cluster, const char *directory)
+{
+	const int client = accept4(LISTENER, NULL, NULL, SOCK_CLOEXEC);
+
+	if (client < 0)
+		return false;
+	const pid_t pid = subprocess_fork(SUBPROCESS_UNBLOCK);
+	if (pid == 0) {
+		alarm(PATIENCE_S);
+		const char response = (char)serve(client, cluster, directory);
+		_exit(!socket_send_all(client, &response, 1));
+	}
+	if (pid < 0)
+		log_warn("fork");
+	close(client);
+	return pid > 0;
+}
+
+int access_log_store_worker(int argc, char **argv)
+{
+	const int signals = worker_signals();
+	struct worker_context context;
+	size_t children = 0;
+
+	if (argc != 2 || signals < 0 || fcntl(LISTENER, F_SETFL, O_NONBLOCK) < 0) {
+		log_warnx("expected DIRECTORY, and a socket");
+		return 2;
+	}
+	worker_load(&context);
+	worker_hear_ends();
+	worker_ready();
+	while (worker_wait(&context, signals, 0) != WORKER_STOP) {
+		if (children < CHILDREN_MAX)
+			children += accept_client(context.cluster, argv[1]);
+		while (waitpid(-1, NULL, children < CHILDREN_MAX ? WNOHANG : 0) > 0)
+			children--;
+		poll((struct pollfd[]){{signals, POLLIN, 0}, {LISTENER, POLLIN, 0}}, 2, -1);
+	}
+	return 0;
+}

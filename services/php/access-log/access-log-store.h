@@ -1,0 +1,25 @@
+/*
+ * The data node that serves a site adds the web nodes' lines to its access log.
+ *
+ * Over TCP: the site's name in NAME_BYTES, the length in four bytes of network order, the lines.
+ * The response is one byte. Nodes of the neighbouring releases depend on this format.
+ */
+#ifndef SUPERVISOR_SERVICES_ACCESS_LOG_ACCESS_LOG_STORE_H
+#define SUPERVISOR_SERVICES_ACCESS_LOG_ACCESS_LOG_STORE_H
+
+#include "src/site/site.h"
+
+#define STORE_BYTES_MAX (256 * 1024)
+
+enum store_result {
+	STORE_DONE = 'y',      /* on both disks */
+	STORE_FAILED = 'n',    /* or no response */
+	STORE_ELSEWHERE = '-', /* no node that responds serves the site now */
+	STORE_ABSENT,	       /* nor does any other, and one has no such service */
+};
+
+/* For a web node. It tries each data node. */
+enum store_result access_log_store(const struct cluster *cluster, const char *site,
+				   const char *lines, size_t bytes);
+
+#endif

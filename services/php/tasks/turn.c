@@ -1,0 +1,71 @@
+#include "services/php/tasks/turn.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "src/base/log.h"
+
+#define NUMBER_BYTES 24
+
+static bool is_there(int fd)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink > 0;
+}
+
+static ssize_t read_number(int fd, char text[NUMBER_BYTES])
+{
+	const ssize_t n = pread(fd, text, NUMBER_BYTES - 1, 0);
+
+	text[n > 0 ? n : 0] = '\0';
+	return n;
+}
+
+bool turn_take(struct turn *turn)
+{
+	struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+	char path[PATH_MAX], text[NUMBER_BYTES];
+
+	snprintf(path, sizeof(path), "%s/" TURN_FILE, turn->directory);
+	int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+	if (fd < 0) {
+		log_warn("open %s", path);
+		return false;
+	}
+	/* It may have been deleted since it was opened. */
+	if (fcntl(fd, F_SETLK, &all) < 0 || !is_there(fd) || read_number(fd, text) < 0) {
+		close(fd);
+		return false;
+	}
+	turn->fd = fd;
+	turn->begun = (time_t)strtoll(text, NULL, 10);
+	return true;
+}
+
+bool turn_is_ours(const struct turn *turn)
+{
+	char text[NUMBER_BYTES];
+
+	/* What is not in memory must be read from the server, which refuses whose lock is lost. */
+	posix_fadvise(turn->fd, 0, 0, POSIX_FADV_DONTNEED);
+	return is_there(turn->fd) && read_number(turn->fd, text) >= 0;
+}
+
+bool turn_begin(struct turn *turn, time_t minute)
+{
+	char text[NUMBER_BYTES];
+	const int length = snprintf(text, sizeof(text), "%lld\n", (long long)minute);
+
+	if (!is_there(turn->fd) || pwrite(turn->fd, text, (size_t)length, 0) != length ||
+	    ftruncate(turn->fd, length) < 0 || fsync(turn->fd) < 0) {
+		log_warn("write %s/" TURN_FILE, turn->directory);
+		return false;
+	}
+	turn->begun = minute;
+	return true;
+}
