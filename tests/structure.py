@@ -151,11 +151,11 @@ def keys_are_in_manual(build, write):
 
 
 def variables_are_in_manual():
-    page = read("docs/advanced/variables.md")
+    page = read("docs/advanced/variables.md") + read("services/VARIABLES.md")
     names = [name for path in [*sources("src/*/*.c"), *sources("services/*/*/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
     if "node" not in names:
         yield "found no table of variables"
-    yield from (f"docs/advanced/variables.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)
+    yield from (f"services/VARIABLES.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)
 
 
 def verbs_are_in_manual(build):
