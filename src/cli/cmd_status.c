@@ -8,8 +8,10 @@
 #include "src/cli/client.h"
 #include "src/cli/commands.h"
 #include "src/cli/names.h"
+#include "src/cli/view.h"
 
 struct printer {
+	const char *run;
 	bool json, first;
 	bool services;		   /* the list was opened */
 	const struct names *names; /* NULL: all */
@@ -88,6 +90,24 @@ static void json_node(struct printer *p, const struct control_node *node, const 
 	json_open(&p->first, "services", '[');
 }
 
+static void json_alarms(struct printer *p, const char *service, const char *summary)
+{
+	struct arena arena = {0};
+	const struct view_alarms alarms =
+		*summary ? view_load_alarms(&arena, p->run, service) : (struct view_alarms){0};
+
+	json_open(&p->first, "alarms", '[');
+	for (size_t i = 0; i < alarms.count; i++) {
+		json_open(&p->first, NULL, '{');
+		json_string(&p->first, "kind", alarms.item[i].kind);
+		json_string(&p->first, "site", alarms.item[i].site);
+		json_string(&p->first, "text", alarms.item[i].text);
+		json_close(&p->first, '}');
+	}
+	json_close(&p->first, ']');
+	arena_free(&arena);
+}
+
 static void json_service(struct printer *p, const struct control_service *s, const char *alarm)
 {
 	static const char *const health[CONTROL_HEALTHS] = {
@@ -112,6 +132,7 @@ static void json_service(struct printer *p, const struct control_service *s, con
 	json_number(&p->first, "check_failures", s->check_failures);
 	json_string(&p->first, "check", s->check);
 	json_string(&p->first, "alarm", alarm);
+	json_alarms(p, s->name, alarm);
 	json_close(&p->first, '}');
 }
 
@@ -177,6 +198,7 @@ int cmd_status(int argc, char **argv)
 	request.name[0] = '\0';
 	printer.names = options.arguments ? &names : NULL;
 	printer.json = options.json;
+	printer.run = options.run_dir;
 	int answered = client_call(&options, &request, each, &printer, NULL, 0);
 	code = answered > code ? answered : code;
 	if (options.json && printer.services) {

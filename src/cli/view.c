@@ -49,6 +49,37 @@ static void hear(void *owner, const struct control_record *record)
 					      .since_ms = service->since_ms};
 }
 
+struct alarm_reader {
+	struct arena *arena;
+	struct view_alarms alarms;
+};
+
+static void hear_alarms(void *owner, const struct control_record *record)
+{
+	struct alarm_reader *reader = owner;
+	struct view_alarms *alarms = &reader->alarms;
+	char *rest =
+		text_allocated(arena_strndup(reader->arena, record->alarm, strlen(record->alarm)));
+
+	for (char *kind = NULL; (kind = strsep(&rest, "\t")) && rest;) {
+		char *site = text_split(utf8_make_printable(kind)), *text = text_split(site);
+		alarms->item = text_allocated(arena_grow(reader->arena, alarms->item, alarms->count,
+							 sizeof(*alarms->item)));
+		alarms->item[alarms->count++] =
+			(struct view_alarm){kind, strcmp(site, "-") == 0 ? "" : site, text};
+	}
+}
+
+struct view_alarms view_load_alarms(struct arena *arena, const char *run, const char *service)
+{
+	struct control_request request = {.verb = CONTROL_ALARMS};
+	struct alarm_reader reader = {.arena = arena};
+
+	snprintf(request.name, sizeof(request.name), "%s", service);
+	return client_ask(run, &request, ASK_MS, hear_alarms, &reader) ? reader.alarms
+								       : (struct view_alarms){0};
+}
+
 bool view_load(struct view *view, const char *run, unsigned parts)
 {
 	static const uint16_t verbs[] = {CONTROL_MEMBERS, CONTROL_LEASE, CONTROL_STATUS,
@@ -63,6 +94,10 @@ bool view_load(struct view *view, const char *run, unsigned parts)
 		view->whole = false;
 		client_ask(run, &(struct control_request){.verb = verbs[i]}, ASK_MS, hear, view);
 	}
+	for (struct view_service *s = view->service;
+	     view->whole && s && s < view->service + view->services; s++)
+		if (*s->alarm)
+			s->alarms = view_load_alarms(&view->arena, run, s->name);
 	return view->whole;
 }
 

@@ -7,8 +7,19 @@
 
 enum { VIEW_MEMBERS = 1, VIEW_LEASES = 2, VIEW_SERVICES = 4, VIEW_FENCE = 8, VIEW_ALL = 15 };
 
+/* One of src/worker/alarms.h. */
+struct view_alarm {
+	const char *kind, *site, *text; /* `site` may be "" */
+};
+
+struct view_alarms {
+	struct view_alarm *item;
+	size_t count;
+};
+
 struct view_service {
 	const char *name, *state, *why, *alarm;
+	struct view_alarms alarms; /* what `alarm` sums up; none if that is the only one */
 	bool running;
 	uint32_t starts, failures;
 	uint64_t since_ms;
@@ -28,6 +39,8 @@ struct view {
 
 /* Frees the earlier content. `run`: NULL in a worker. False: process 1 has not responded. */
 bool view_load(struct view *view, const char *run, unsigned parts);
+
+struct view_alarms view_load_alarms(struct arena *arena, const char *run, const char *service);
 
 /* NULL: there is none of that name. */
 const struct control_member *view_member(const struct view *view, const char *name);

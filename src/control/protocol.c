@@ -13,6 +13,7 @@ enum control_right control_right_needed(enum control_verb verb)
 	case CONTROL_LEASE:
 	case CONTROL_FENCE:
 	case CONTROL_WHY:
+	case CONTROL_ALARMS:
 		return RIGHT_READ;
 	default:
 		return RIGHT_ALL;

@@ -43,6 +43,7 @@ enum control_verb {
 	CONTROL_CONFIRM, /* node: the peer that is off for certain */
 	CONTROL_DISCARD, /* node: this one, whose disk gives up what only it has */
 	CONTROL_WAKE,	 /* AWAKE_LIST has changed */
+	CONTROL_ALARMS,	 /* name: a service; ALARMS records */
 	CONTROL_VERBS_END,
 };
 
@@ -76,6 +77,7 @@ enum control_type {
 	CONTROL_VOICE_RECORD,
 	CONTROL_FENCE_RECORD,
 	CONTROL_LINE_RECORD,
+	CONTROL_ALARMS_RECORD, /* `alarm` has items "KIND SITE TEXT", each with a tab at its end */
 };
 
 struct control_node {

@@ -702,6 +702,8 @@ static void close_run(struct instance *instance)
 	instance->pid = 0;
 	instance->status[0] = '\0'; /* what a process said of itself ends with it … */
 	instance->alarm[0] = '\0';
+	alarm_items_clear(&instance->alarm_items);
+	alarm_items_clear(&instance->next_alarm_items);
 	instance->degraded = false;
 	links_closed(sv, instance);
 	loop_close(&sv->loop, &instance->channel);

@@ -189,6 +189,9 @@ static void take_alarm(struct instance *instance, const struct notify_message *s
 	else if (instance->alarm[0] && !alarm[0])
 		log_info("%s: no alarm any more", instance->def->name);
 	memcpy(instance->alarm, alarm, sizeof(alarm));
+	alarm_items_clear(&instance->alarm_items);
+	instance->alarm_items = instance->next_alarm_items;
+	instance->next_alarm_items = (struct alarm_items){0};
 	instance->degraded = said->degraded && alarm[0];
 	supervise_settle(instance->supervisor);
 }
@@ -204,6 +207,9 @@ static void take_message(struct instance *instance, const struct notify_message 
 		take_extension(instance, &said->extend_us);
 	if (instance->purpose != RUN_START)
 		return;
+	/* No site's process may fill our memory, or speak of other sites. */
+	if (said->alarm_items.at && instance->def->start.builtin && !instance->def->slice.name)
+		alarm_items_add(&instance->next_alarm_items, &said->alarm_items);
 	if (said->alarm.at)
 		take_alarm(instance, said);
 	if (said->watchdog_us.text.at)

@@ -55,6 +55,16 @@ void status_service(const struct supervisor *sv, size_t index, struct control_re
 	fill_health(out, &instance->probe);
 }
 
+void status_alarms(const struct supervisor *sv, size_t number, struct control_record *record)
+{
+	const size_t index = number / ALARM_PARTS_MAX, part = number % ALARM_PARTS_MAX;
+
+	record->type = CONTROL_ALARMS_RECORD;
+	if (index < sv->count && part < sv->instance[index]->alarm_items.count)
+		snprintf(record->alarm, sizeof(record->alarm), "%s",
+			 sv->instance[index]->alarm_items.part[part]);
+}
+
 void status_node(const struct supervisor *sv, uint64_t boot_ms, struct control_record *record)
 {
 	struct control_node *out = &record->node;

@@ -12,5 +12,8 @@ void status_service(const struct supervisor *supervisor, size_t index,
 		    struct control_record *record);
 void status_node(const struct supervisor *supervisor, uint64_t boot_ms,
 		 struct control_record *record);
+/* `number`: the service's index times ALARM_PARTS_MAX, plus the part. */
+void status_alarms(const struct supervisor *supervisor, size_t number,
+		   struct control_record *record);
 
 #endif

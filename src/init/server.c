@@ -154,16 +154,16 @@ static void fill_service(struct control_record *record, size_t index)
 	status_service(server.supervisor, index, record);
 }
 
-static void fill_node(struct control_record *record)
+static void fill_alarms(struct control_record *record, size_t number)
 {
-	status_node(server.supervisor, server.first_ready_ms, record);
+	status_alarms(server.supervisor, number, record);
 }
 
 /* The node, then its services. */
 static void fill_status(struct control_record *record, size_t number)
 {
 	if (number == 0)
-		fill_node(record);
+		status_node(server.supervisor, server.first_ready_ms, record);
 	else
 		fill_service(record, number - 1);
 }
@@ -177,7 +177,7 @@ static void status(struct client *client, const struct control_request *request,
 		return;
 	}
 	memset(&record, 0, sizeof(record));
-	fill_node(&record);
+	fill_status(&record, 0);
 	if (reply(client, CONTROL_NODE_RECORD, &record))
 		send_records(client, fill_service, (size_t)index, (size_t)index + 1);
 	else
@@ -664,7 +664,8 @@ static void serve(struct client *client, const struct control_request *request)
 	bool needs_service = !names_file && request->verb != CONTROL_MEMBERS &&
 			     request->verb != CONTROL_WATCH && request->verb != CONTROL_SHUTDOWN &&
 			     !(may_lack && !request->name[0]) &&
-			     (request->verb < CONTROL_LEASE || request->verb == CONTROL_WHY);
+			     (request->verb < CONTROL_LEASE || request->verb == CONTROL_WHY ||
+			      request->verb == CONTROL_ALARMS);
 
 	if (needs_service && index < 0) {
 		char text[CONTROL_TEXT_BYTES];
@@ -677,6 +678,12 @@ static void serve(struct client *client, const struct control_request *request)
 	case CONTROL_STATUS:
 		status(client, request, index);
 		break;
+	case CONTROL_ALARMS: {
+		const size_t first = (size_t)index * ALARM_PARTS_MAX;
+		send_records(client, fill_alarms, first,
+			     first + sv->instance[index]->alarm_items.count);
+		break;
+	}
 	case CONTROL_MEMBERS:
 		members(client);
 		break;

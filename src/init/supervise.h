@@ -18,6 +18,7 @@
 
 #include "src/base/loop.h"
 #include "src/compile/compile.h"
+#include "src/init/alarm_items.h"
 #include "src/init/prefork.h"
 #include "src/init/probe.h"
 #include "src/init/reload_command.h"
@@ -114,6 +115,7 @@ struct instance {
 	char status[STATUS_BYTES]; /* what it says of itself: STATUS= of sd_notify */
 	char alarm[ALARM_BYTES];   /* … what a person must see to: ALARM= */
 	bool degraded;		   /* … and is better elsewhere meanwhile: DEGRADED=1 */
+	struct alarm_items alarm_items, next_alarm_items; /* of `alarm`, and of the next one */
 	char reason[REASON_BYTES]; /* how its last command ended, "" if well */
 	/* What its system call filter killed for (denials.h). */
 	uint64_t denied_cgroup, denied_before; /* counted there now, 0: nowhere; in earlier runs */

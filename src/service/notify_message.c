@@ -51,6 +51,8 @@ static void take(struct notify_message *message, const struct notify_text *name,
 		message->status = *value;
 	if (is(name, "ALARM"))
 		message->alarm = *value;
+	if (is(name, "ALARM_ITEMS"))
+		message->alarm_items = *value;
 	if (is(name, "BUSERROR"))
 		message->bus_error = *value;
 	if (is(name, "WATCHDOG") && is(value, "trigger"))

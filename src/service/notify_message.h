@@ -33,6 +33,7 @@ struct notify_message {
 	bool ping, trigger;		  /* WATCHDOG=1, WATCHDOG=trigger */
 	struct notify_text status;	  /* STATUS= */
 	struct notify_text alarm;	  /* ALARM= */
+	struct notify_text alarm_items;	  /* ALARM_ITEMS= */
 	bool degraded;			  /* DEGRADED=1 */
 	struct notify_text bus_error;	  /* BUSERROR= */
 	struct notify_number main_pid;	  /* MAINPID= */

@@ -63,7 +63,7 @@ static int send_notice(const char *message)
 	return sent < 0 ? -1 : 0;
 }
 
-static void notify(const char *message)
+void worker_notify(const char *message)
 {
 	if (send_notice(message) < 0)
 		log_warn("notify %s", getenv("NOTIFY_SOCKET"));
@@ -262,12 +262,12 @@ int worker_await_start(void)
 
 void worker_ready(void)
 {
-	notify("READY=1");
+	worker_notify("READY=1");
 }
 
 void worker_alive(void)
 {
-	notify("WATCHDOG=1");
+	worker_notify("WATCHDOG=1");
 }
 
 void worker_extend(uint32_t ms)
@@ -275,21 +275,7 @@ void worker_extend(uint32_t ms)
 	char message[64];
 
 	snprintf(message, sizeof(message), "EXTEND_TIMEOUT_USEC=%llu", ms * 1000ULL);
-	notify(message);
-}
-
-void worker_alarm(const char *text, bool degraded)
-{
-	static const char cut[] = " [cut]";
-	char alarm[ALARM_BYTES], message[NOTIFY_MESSAGE_BYTES];
-
-	if ((size_t)snprintf(alarm, sizeof(alarm), "%s", text) >= sizeof(alarm))
-		memcpy(alarm + sizeof(alarm) - sizeof(cut), cut, sizeof(cut));
-	/* The text may quote a site or a remote server: a new line would be a new statement. */
-	for (char *at = alarm; (at = strchr(at, '\n'));)
-		*at = ' ';
-	snprintf(message, sizeof(message), "DEGRADED=%d\nALARM=%s", degraded, alarm);
-	notify(message);
+	worker_notify(message);
 }
 
 void worker_status(const char *fmt, ...)
@@ -301,7 +287,7 @@ void worker_status(const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(message + prefix, sizeof(message) - prefix, fmt, ap);
 	va_end(ap);
-	notify(message);
+	worker_notify(message);
 }
 
 const struct cluster_address *worker_address(const struct worker_context *context, const char *name)

@@ -57,12 +57,14 @@ int worker_await_word(int gate);
 
 /* sd_notify(3): READY=1, EXTEND_TIMEOUT_USEC=, and STATUS=TEXT. Without NOTIFY_SOCKET they do
  * nothing. */
+void worker_notify(const char *message);
 void worker_ready(void);
 void worker_alive(void); /* WATCHDOG=1 */
 /* Its deadline, to be ready or to stop, is at least so far away from now on. */
 void worker_extend(uint32_t ms);
 void worker_status(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/* ALARM=TEXT, "" for none any more; with DEGRADED=1: another node should do this meanwhile. */
+/* ALARM=TEXT, "" for none any more; with DEGRADED=1: another node should do this meanwhile. A
+ * worker that can have several alarms, or one about a site, uses src/worker/alarms.h. */
 void worker_alarm(const char *text, bool degraded);
 
 /* The service address of that name; NULL with a message printed when the cluster file has none. */

@@ -171,7 +171,7 @@ def test_status_is_a_table_for_people_and_json_for_scripts(quiet):
     assert status["services_failed"] == 1
     assert {s["name"]: s["state"] for s in status["services"]} == states
     assert {"name", "state", "wanted", "pid", "since_ms", "starts", "failures", "why",
-            "health", "check", "check_failures", "denied", "denied_last", "alarm"} == set(status["services"][0])
+            "health", "check", "check_failures", "denied", "denied_last", "alarm", "alarms"} == set(status["services"][0])
 
     one = quiet.ctl("status", "sleeper")
     assert one.stdout.splitlines()[-1].split()[:2] == ["sleeper", "ready"]

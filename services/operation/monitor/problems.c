@@ -1,6 +1,7 @@
 #include "services/operation/monitor/problems.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "src/site/site.h"
 #include "src/syntax/lines.h"
@@ -8,7 +9,10 @@
 #define SOON_S	      10
 #define SETTLED_S     60  /* longer than a takeover and what follows it */
 #define MAINTENANCE_S 600 /* longer than a reboot or an upgrade of one node */
-#define LINES_MAX     200 /* of one kind in one report */
+#define LINES_MAX     500 /* of one kind in one report */
+#define ITEMS_MAX     (5 * CLUSTER_SHARES_MAX)
+#define KIND_LETTERS  "abcdefghijklmnopqrstuvwxyz-/"
+#define KIND_MAX      40
 #define HOST_LETTERS  SMALL_ALPHANUMERIC ".-"
 
 #define SET(field, ...) text_format(field, sizeof(field), __VA_ARGS__)
@@ -83,30 +87,56 @@ static bool is_shared(const char *kind)
 	return false;
 }
 
-/* One problem for each site that it names: an old alarm must not hide the next site's. */
+/* `site` may be NULL. `kind` may have a second word. */
+static void find_in_item(const struct problem_search *search, const char *node, bool current,
+			 const char *kind, const struct cluster_share *site, const char *text)
+{
+	struct problem problem = {
+		.after_s = SETTLED_S, .calm_s = site ? MAINTENANCE_S : SETTLED_S, .reported = true};
+	const int length = (int)MIN(strspn(kind, KIND_LETTERS), KIND_MAX);
+	char word[STATE_ALARM_BYTES];
+	const bool own = !site && !is_shared(view_alarm_kind(kind, word));
+
+	SET(problem.title, "alarm %.*s %s %s", length, kind, site ? "of" : "on",
+	    site  ? site->name
+	    : own ? node
+		  : "the cluster");
+	SET(problem.text, "%s: %s", node, text);
+	/* A node's own trouble does not end with its death. */
+	if (current || (own && search->is_open && search->is_open(search->owner, problem.title)))
+		search->found(search->owner, &problem);
+}
+
+/* An alarm without items is one problem for each site that it names. */
 static void find_in_alarm(const struct problem_search *search, const char *node, bool current,
 			  const char *alarm)
 {
-	struct problem problem = {.after_s = SETTLED_S, .calm_s = MAINTENANCE_S, .reported = true};
 	char kind[STATE_ALARM_BYTES];
+	bool named = false;
 
 	view_alarm_kind(alarm, kind);
-	SET(problem.text, "%s: %s", node, alarm);
 	for (size_t i = 0; i < search->cluster->share_count; i++) {
 		if (!names(alarm, search->cluster->share[i].name))
 			continue;
-		SET(problem.title, "alarm %s of %s", kind, search->cluster->share[i].name);
-		if (current)
-			search->found(search->owner, &problem);
+		named = true;
+		find_in_item(search, node, current, kind, &search->cluster->share[i], alarm);
 	}
-	if (problem.title[0])
-		return;
-	problem.calm_s = SETTLED_S;
-	SET(problem.title, "alarm %s on %s", kind, is_shared(kind) ? "the cluster" : node);
-	/* A node's own trouble does not end with its death. */
-	if (current ||
-	    (!is_shared(kind) && search->is_open && search->is_open(search->owner, problem.title)))
-		search->found(search->owner, &problem);
+	if (!named)
+		find_in_item(search, node, current, kind, NULL, alarm);
+}
+
+static void find_in_items(const struct problem_search *search, const char *node,
+			  const struct report *report)
+{
+	char line[TEXT_LINE_BYTES], said[PROBLEM_TEXT_BYTES], word[STATE_ALARM_BYTES];
+	const char *at = report->text;
+
+	for (int i = 0; i < ITEMS_MAX && text_next(&at, "item ", line); i++) {
+		char *site = text_split(line), *text = text_split(site);
+		SET(said, "%s: %s", view_alarm_kind(line, word), text);
+		find_in_item(search, node, report->current, line,
+			     cluster_find_share(search->cluster, site), said);
+	}
 }
 
 static void find_in_report(const struct problem_search *search, const struct control_member *member,
@@ -117,7 +147,9 @@ static void find_in_report(const struct problem_search *search, const struct con
 	char line[TEXT_LINE_BYTES];
 
 	for (int i = 0; i < LINES_MAX && text_next(&at, "alarm ", line); i++)
-		find_in_alarm(search, node, report->current, text_split(line));
+		if (strncmp(line, "- ", 2) != 0)
+			find_in_alarm(search, node, report->current, text_split(line));
+	find_in_items(search, node, report);
 	/* Gossip has one word, also from hosts and older releases. */
 	if (!report->current && view_is_up(member) && *member_alarm_word(&member->view.said, line))
 		find_in_alarm(search, node, true, line);

@@ -7,8 +7,9 @@
 #include "src/site/site.h"
 #include "src/worker/events.h"
 
-#define CURRENT_S 45
-#define BOOT	  "boot "
+#define CURRENT_S	 45
+#define BOOT		 "boot "
+#define ITEM_TEXTS_BYTES (REPORT_BYTES / 4)
 
 static bool is_in_use(const struct view *view, const char *site)
 {
@@ -32,6 +33,24 @@ static void print_events(FILE *to, struct arena *arena, const char *kind, const 
 		fprintf(to, "event %s\n", line);
 }
 
+/* The more there are, the shorter are their texts. A service's first one stays whole. */
+static void print_items(FILE *to, const struct view *view)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->services; i++)
+		count += view->service[i].alarms.count;
+	for (size_t i = 0; i < view->services; i++) {
+		const struct view_alarms *alarms = &view->service[i].alarms;
+		for (size_t k = 0; k < alarms->count; k++) {
+			const struct view_alarm *item = &alarms->item[k];
+			const bool whole = k == 0 || !*item->site;
+			fprintf(to, "item %s %s %.*s\n", item->kind, *item->site ? item->site : "-",
+				whole ? ALARM_BYTES : (int)(ITEM_TEXTS_BYTES / count), item->text);
+		}
+	}
+}
+
 void report_print(FILE *to, struct view *view, const struct cluster *cluster)
 {
 	const struct control_member *self = view_member(view, view->node.name);
@@ -52,7 +71,12 @@ void report_print(FILE *to, struct view *view, const struct cluster *cluster)
 		if (view_has_failed(service))
 			fprintf(to, "failed %s %s\n", service->name, service->why);
 		if (*service->alarm)
-			fprintf(to, "alarm %s %s\n", service->name, service->alarm);
+			fprintf(to, "alarm %s %s\n", service->alarms.count ? "-" : service->name,
+				service->alarm);
+	}
+	print_items(to, view);
+	for (size_t i = 0; i < view->services; i++) {
+		const struct view_service *service = &view->service[i];
 		for (const char *at = view_published(view, service); text_next(&at, "# ", line);)
 			fprintf(to, "%.*s: %s\n", (int)strcspn(service->name, "@"), service->name,
 				line);

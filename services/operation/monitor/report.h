@@ -7,7 +7,8 @@
  *   suspended SITE            nothing on this node uses the site's files
  *   event TIME KIND TEXT      the latest events of this boot
  *   failed SERVICE REASON
- *   alarm SERVICE TEXT
+ *   alarm SERVICE TEXT        SERVICE is "-" if the text sums up items, for a reader that knows none
+ *   item KIND SITE TEXT       one alarm (src/worker/alarms.h); SITE may be "-"
  *   NAME: TEXT                a line "# TEXT" of the service NAME or NAME@… (src/worker/metrics.h)
  *
  * It travels over TCP from a reserved port, as NFS does, and ends with a NUL.

@@ -21,7 +21,8 @@
 #include "services/web/lighttpd/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/service/notify_message.h"
+#include "src/site/site.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	      5000
@@ -30,7 +31,7 @@
 #define LOG_BYTES_MAX (16 * MIB)
 #define LOG_BYTES_MIN (MIB / 8) /* while less than LOG_BYTES_MAX is free */
 #define ALARM_MS      600000
-#define REACHED_MAX   16 /* their texts fit into one alarm */
+#define REACHED_MAX   (2 * CLUSTER_SHARES_MAX)
 
 static const struct limit {
 	const char *ending, *text; /* after the name */
@@ -176,21 +177,18 @@ static void await_next_look(DIR *directory)
 		poll(NULL, 0, ROOM_MS);
 }
 
-static void describe(const struct reached *all, char text[ALARM_BYTES])
+static void raise_alarms(const struct reached *all)
 {
-	text[0] = '\0';
-	for (const struct reached *one = all; one < all + REACHED_MAX; one++) {
-		const size_t used = strlen(text);
+	for (const struct reached *one = all; one < all + REACHED_MAX; one++)
 		if (one->limit && loop_now_ms() < one->until_ms)
-			snprintf(text + used, ALARM_BYTES - used, "%s%s %s",
-				 used ? "; " : "web-limit: ", one->name, one->limit->text);
-	}
+			alarm_add("web-limit", one->limit->of_php_node ? NULL : one->name, "%s %s",
+				  one->name, one->limit->text);
+	alarms_raise(false);
 }
 
 int web_limits_worker(int argc, char **argv)
 {
 	static struct reached all[REACHED_MAX];
-	char raised[ALARM_BYTES] = "", text[ALARM_BYTES] = "";
 
 	if (argc < 2) {
 		log_warnx("expected DIRECTORY PHP-ADDRESS…");
@@ -203,10 +201,7 @@ int web_limits_worker(int argc, char **argv)
 	for (;;) {
 		collect(directory, argv + 2, all);
 		empty_large_logs(directory, all);
-		describe(all, text);
-		if (strcmp(text, raised) != 0)
-			worker_alarm(text, false);
-		memcpy(raised, text, sizeof(raised));
+		raise_alarms(all);
 		await_next_look(directory);
 	}
 }
