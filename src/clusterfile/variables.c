@@ -59,9 +59,10 @@ bool variable_add_all_sites(struct expansion *e, bool (*matches)(const struct cl
 	return good;
 }
 
+/* It has a log worker and an owner worker of its own. */
 static bool is_standing(const struct cluster_share *site)
 {
-	return !site_can_rest(site);
+	return !site->behind_nginx;
 }
 
 static bool read_standing(struct expansion *e)

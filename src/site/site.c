@@ -98,6 +98,15 @@ bool site_can_rest(const struct cluster_share *site)
 	return site->idle_stop_ms > 0;
 }
 
+bool site_has_own_user(const struct cluster *cluster, const struct cluster_share *site)
+{
+	size_t alike = 0;
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		alike += cluster->share[i].user == site->user;
+	return alike == 1;
+}
+
 int sites_listed(const struct cluster *cluster, int at, const char *path, const char *ending,
 		 ino_t inode[CLUSTER_SHARES_MAX])
 {

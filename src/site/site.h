@@ -39,6 +39,7 @@ struct cluster_share {
 	uint16_t port;	       /* TCP port of its PHP workers on each php node */
 	const char *only;      /* the one role that may mount it; NULL: every client role */
 	uint32_t idle_stop_ms; /* unused for so long, it rests; 0: never */
+	bool behind_nginx;     /* true of all sites or of none; set by services/web/nginx */
 	bool awake;	 /* in the compiler: its services run on this node, although it can rest */
 	uint64_t digest; /* of its settings */
 	uint16_t id;
@@ -67,6 +68,8 @@ uint16_t site_port_of_user(uint32_t user);
 const struct cluster_share *site_index_add(const struct cluster *cluster,
 					   const struct cluster_share *site, const char *name);
 bool site_can_rest(const struct cluster_share *site);
+/* Only such a site may send signals: kill(2) would reach the other sites of its user. */
+bool site_has_own_user(const struct cluster *cluster, const struct cluster_share *site);
 /*
  * Sets inode[i] for the sites that have an entry NAME + `ending` in the directory, and 0 for the
  * others. It reads no inode, each of which costs a lock of the cluster. -1 with errno.

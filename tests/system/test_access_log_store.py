@@ -17,7 +17,7 @@ pytestmark = test_web_server.pytestmark
 @pytest.fixture(scope="module")
 def node():
     """It is the data node as well."""
-    front = Front(sites(a="closed = /secret", b="page-cache = 1h", c="", d="", e=""), idle_stop="1s")
+    front = Front(sites(a="closed = /secret", b="page-cache = 1h", c="", d="", e="", f="idle-stop = never"), idle_stop="1s")
     for old, new in (("%{address}:", "127.0.0.3:"), ("/data", "/srv"), (" share-dirs", "")):
         front.change("access-log/access-log-store", old, new)
     front.change("access-log/access-logs", "ready =", "wants = access-log-store\nready =")
@@ -37,7 +37,7 @@ def starts(node):
 
 def test_files_refusals_and_hits_are_logged_and_wake_nothing(node):
     wait_for("a hit", lambda: node.ask("/").getheader("X-Page-Cache") == "hit")
-    wait_for("its rest", lambda: services_of(node) == [])
+    wait_for("its rest", lambda: services_of(node, "b.example") == [])
     before = starts(node)
     assert [node.ask(path, "a.example").status for path in ("/name.txt", "/secret")] == [200, 403]
     assert node.ask("/", User_Agent="later").getheader("X-Page-Cache") == "hit"
@@ -59,6 +59,18 @@ def test_lines_wait_for_a_takeover_and_old_logs_are_deleted(node):
     fcntl.lockf(node.serving, fcntl.LOCK_EX)
     wait_for("the lines", lambda: "second" in log_of(node, "a"))
     assert [log_of(node, "a").count(word) for word in ("first", "notes.txt", "access-2001")] == [1, 1, 0] and starts(node) == before
+
+
+def test_a_site_that_never_rests_has_the_same_log_path_and_its_php_helps_out(node):
+    """A data node of 1.11.0 responds as one that does not serve the site."""
+    fcntl.lockf(node.serving, fcntl.LOCK_UN)
+    node.ask("/name.txt?by-php", "f.example")
+    wait_for("the line", lambda: "by-php" in log_of(node, "f"))
+    fcntl.lockf(node.serving, fcntl.LOCK_EX)
+    assert node.supervised.ctl("stop", "php-cgi@f.example").returncode == 0
+    node.ask("/name.txt?by-data-node", "f.example")
+    wait_for("the line", lambda: "by-data-node" in log_of(node, "f"))
+    assert log_of(node, "f").count("\n") == 2 and "access-log@f.example" not in services_of(node)
 
 
 def test_a_site_cannot_lead_its_log_elsewhere(node):

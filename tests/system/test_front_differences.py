@@ -22,7 +22,7 @@ from supervised import wait_for
 from unpacked import PHP_VERSION
 
 pytestmark = test_web_server.pytestmark
-KINDS = {"a": "idle-stop = never", "b": "", "c": "page-cache = 1h"}  # php-cgi, php-fpm, and the cache
+KINDS = {"a": "idle-stop = never", "b": "", "c": "page-cache = 1h"}
 HOSTS = [f"{name}.example" for name in KINDS]
 PLAIN_PORT = 8080
 

@@ -96,6 +96,20 @@ def test_a_site_does_not_rest_while_a_page_works_after_its_response():
         assert node.path("a.example", "done.txt").exists()
 
 
+def test_never_only_stops_the_timer_unless_the_site_shares_its_user():
+    """php-fpm may send signals, which would reach the other site of that user."""
+    node = Front(sites(a="idle-stop = never"), idle_stop="1s")
+    node.users.update({"c.example": 1500, "d.example": 1500})
+    node.write_cluster(sites(a="idle-stop = never", c="idle-stop = never\nport=2001", d="idle-stop = never\nport=2002"))
+    for name in "cd":
+        pathlib.Path(node.supervised.path(f"stage/srv/{name}.example")).mkdir()
+    with node:
+        for name, expected in (("a", ["fpm-fcgi", True]), ("c", ["cgi-fcgi", False])):
+            node.supervised.wait_state(f"php-cgi@{name}.example", "ready")
+            node.file(f"{name}.example", "sapi.php", "<?php echo json_encode([PHP_SAPI, posix_kill(getmypid(), 0)]);")
+            assert node.tell("/sapi.php", host=f"{name}.example") == expected
+
+
 def test_a_site_works_at_any_scale():
     """php-fpm once refused to start with fewer workers than it may keep idle."""
     with Front(sites(a="", b="")) as node:

@@ -55,8 +55,8 @@ class Nodes:
         self.data.mkdir()
         (where / "cluster").mkdir()
 
-    def configure(self, sites):
-        text = CLUSTER.format(one=keygen()["key"], two=keygen()["key"])
+    def configure(self, sites, top=""):
+        text = top + CLUSTER.format(one=keygen()["key"], two=keygen()["key"])
         text += "".join(f"[share {name}]\naddress = nfs-a\n{keys}\n" for name, keys in sites.items())
         (self.where / "cluster.conf").write_text(text)
 
@@ -220,6 +220,13 @@ def test_a_removed_sites_files_leave_its_user_and_come_back_with_its_section(nod
     nodes.configure({"new.example": "user = 1007"})
     with keeping_owners(nodes):
         wait_for("its files leave the second user too", lambda: owners(old) == {65000})
+
+
+def test_behind_nginx_one_worker_changes_the_owner_of_a_site_that_never_rests(nodes):
+    folder = make_site(nodes.data, SHARE, USER)
+    nodes.configure({SHARE: "user = 1007"}, top="front-proxy = yes\n")
+    with keeping_owners(nodes):
+        wait_for("the new owner", lambda: owners(folder) == {1007})
 
 
 @contextlib.contextmanager

@@ -52,7 +52,7 @@ def test_wordpress(measured):
         writer.log_in(recipe.application.USER, cluster.password())
         writer.choose_permalinks()
         for site, version in (("wordpress.example", "8.4"), ("b.example", "8.2")):
-            assert cluster.process_status("php1", cluster.service("php1", f"php-cgi@{site}")["pid"])["Name"] == f"php-cgi{version}"
+            assert cluster.process_status("php1", cluster.service("php1", f"php-cgi@{site}")["pid"])["Name"] == f"php-fpm{version}"
         assert cluster.get("/", "b.example")[0] == 200
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
 

@@ -145,8 +145,7 @@ static enum store_result serve(int client, const struct cluster *cluster, const 
 	    socket_receive_all(client, lines, ntohl(head.bytes)) <= 0)
 		return STORE_FAILED;
 	const struct cluster_share *site = cluster_find_share(cluster, head.site);
-	if (!site || !site_can_rest(site) || site->suspended ||
-	    !serving_is(site->address->name, NULL))
+	if (!site || site->suspended || !serving_is(site->address->name, NULL))
 		return STORE_ELSEWHERE;
 	if (append(directory, site, lines, ntohl(head.bytes)))
 		return STORE_DONE;

@@ -12,7 +12,7 @@
 
 struct access_log {
 	const char *path, *site, *root, *script;
-	const struct cluster *cluster; /* NULL: the site never rests */
+	const struct cluster *cluster; /* NULL: lighttpd is alone */
 	int fd;
 	uint16_t port;
 	struct in_addr address[ADDRESSES_MAX];

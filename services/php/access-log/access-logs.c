@@ -4,7 +4,7 @@
  *   @access-log [--every=SECONDS] FILE ROOT SCRIPT PORT ADDRESS…
  *   @access-logs [--every=SECONDS] DIRECTORY SITES SCRIPT ADDRESS…
  *
- * The first follows one log for ever. The second follows the log of each site that can rest, from
+ * The first follows one log of lighttpd alone, for ever. The second follows each log of nginx, from
  * its first line until it was quiet for half an hour.
  *
  * However few lines are passed on, both disks are flushed. So it is done every half minute, and
@@ -96,7 +96,7 @@ static void follow(struct logs *all, const char *name)
 
 	while (one && strcmp(one->log.site, name) != 0)
 		one = one->next;
-	if (one || !site || !site_can_rest(site))
+	if (one || !site)
 		return;
 	if (asprintf(&path, "%s/%s", all->directory, name) < 0 ||
 	    asprintf(&root, "%s/%s", all->sites, name) < 0)
@@ -148,12 +148,12 @@ static void pass_on(struct logs *all, struct followed *one)
 	one->due_ms = loop_now_ms() + all->every_ms;
 }
 
-/* False: the site is gone, or has a worker of its own now. */
+/* False: the site is gone. */
 static bool update_site(const struct logs *all, struct access_log *log)
 {
 	const struct cluster_share *site = cluster_find_share(all->context.cluster, log->site);
 
-	if (!site || !site_can_rest(site))
+	if (!site)
 		return false;
 	log->port = site->port;
 	log->first = site->port;

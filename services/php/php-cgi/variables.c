@@ -46,30 +46,31 @@ static bool read_post_kib(struct expansion *e)
 	return variable_add_number(e, php_post_bytes(e->site) / 1024);
 }
 
-static bool has_fpm(const struct cluster_share *site)
+/* php-fpm signals its workers. The first two keys are refused without a user of the site's own. */
+static bool has_fpm(const struct expansion *e)
 {
-	return site_can_rest(site) || site_has_apache(site);
+	return site_can_rest(e->site) || site_has_apache(e->site) ||
+	       (e->site->behind_nginx && site_has_own_user(e->cluster, e->site));
 }
 
 static bool read_seccomp(struct expansion *e)
 {
 	if (site_has_shell(e->site))
 		return variable_add(e, "@shell");
-	return variable_add(e, arena_printf(e->arena, "@php%s%s", has_fpm(e->site) ? "-fpm" : "",
+	return variable_add(e, arena_printf(e->arena, "@php%s%s", has_fpm(e) ? "-fpm" : "",
 					    php_site(e->site)->programs.count > 0 ? "-exec" : ""));
 }
 
 static bool read_server(struct expansion *e)
 {
 	return variable_add(
-		e, arena_printf(e->arena,
-				has_fpm(e->site) ? "/usr/sbin/php-fpm%s" : "/usr/bin/php-cgi%s",
+		e, arena_printf(e->arena, has_fpm(e) ? "/usr/sbin/php-fpm%s" : "/usr/bin/php-cgi%s",
 				php_version_of(e->cluster, e->site)->number));
 }
 
 static bool read_fpm(struct expansion *e)
 {
-	return !has_fpm(e->site) || variable_add(e, "fpm");
+	return !has_fpm(e) || variable_add(e, "fpm");
 }
 
 static bool read_rests(struct expansion *e)
@@ -80,7 +81,7 @@ static bool read_rests(struct expansion *e)
 /* After it, a worker finishes its request. */
 static bool read_stop_signal(struct expansion *e)
 {
-	return variable_add(e, has_fpm(e->site) ? "QUIT" : "TERM");
+	return variable_add(e, has_fpm(e) ? "QUIT" : "TERM");
 }
 
 /* The least and the most idle workers. php-fpm does not start if they exceed its limit. */

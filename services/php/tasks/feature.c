@@ -66,16 +66,12 @@ static void resolve(struct parser *parser)
 			       parser->entry_line[SECTION_SHARE][i]);
 }
 
-/* With kill(2), unless that would reach another site. */
 static bool read_command_seccomp(struct expansion *e)
 {
-	size_t alike = 0;
-
 	if (site_has_shell(e->site))
 		return variable_add(e, "@shell");
-	for (size_t i = 0; i < e->cluster->share_count; i++)
-		alike += e->cluster->share[i].user == e->site->user;
-	return variable_add(e, alike == 1 ? "@php-fpm-exec" : "@php-exec");
+	return variable_add(e,
+			    site_has_own_user(e->cluster, e->site) ? "@php-fpm-exec" : "@php-exec");
 }
 
 static bool has_tasks(const struct cluster_share *site)

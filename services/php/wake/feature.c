@@ -7,12 +7,8 @@ static bool read_service(struct expansion *e)
 	return !cluster_any_site(e->cluster, site_can_rest) || variable_add(e, e->name);
 }
 
-/* Each is the name of the service that serves the resting sites of one role. */
 static const struct variable variables[] = {
 	{"wake", OF_CLUSTER, FORM_LIST, .read = read_service},
-	{"access-logs", OF_CLUSTER, FORM_LIST, .read = read_service},
-	{"access-log-store", OF_CLUSTER, FORM_LIST, .read = read_service},
-	{"share-owners", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{0},
 };
 

@@ -30,7 +30,7 @@ static int make_shares(const struct worker_context *context, int root_fd, gid_t 
 	*due = false;
 	for (size_t i = 0; i < context->cluster->share_count; i++) {
 		const struct cluster_share *share = &context->cluster->share[i];
-		/* share-owners sees to those that can rest, while the others are served. */
+		/* share-owners asks for those that can rest, while the others are served. */
 		if (share->address->prefer != context->self || site_can_rest(share))
 			continue;
 		if (make_share(root_fd, share, group) < 0) {

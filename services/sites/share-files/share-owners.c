@@ -41,7 +41,7 @@ static void read_marks(struct keeper *k)
 		char mark[16] = "";
 		int64_t user = 0;
 		k->changed[i] = readlinkat(k->marks, site->name, mark, sizeof(mark) - 1) > 0;
-		k->done[i] = !site_can_rest(site) || number_in(mark, site->user, site->user, &user);
+		k->done[i] = !site->behind_nginx || number_in(mark, site->user, site->user, &user);
 	}
 }
 
@@ -54,7 +54,7 @@ static int forget_removed(void *owner, int marks, const char *name, int depth)
 	(void)depth;
 	if (strcmp(name, REMOVED) == 0)
 		return 0;
-	return site && site_can_rest(site) ? 0 : unlinkat(marks, name, 0);
+	return site && site->behind_nginx ? 0 : unlinkat(marks, name, 0);
 }
 
 static bool give(const struct keeper *k, const struct cluster_share *site)

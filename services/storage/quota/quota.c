@@ -148,8 +148,8 @@ static void describe(char *alarm, const struct cluster_share *share, const struc
 	else if (site->old_owner_looks > OLD_OWNER_LOOKS)
 		append(alarm, separator,
 		       "%s%s has files of its earlier user: see `supervisor log share-owner%s%s`",
-		       kind, share->name, site_can_rest(share) ? "s" : "@",
-		       site_can_rest(share) ? "" : share->name);
+		       kind, share->name, share->behind_nginx ? "s" : "@",
+		       share->behind_nginx ? "" : share->name);
 }
 
 static void update(const struct cluster_share *share, struct site *site, const struct usage *usage,

@@ -100,10 +100,6 @@ static void resolve(struct parser *parser)
 	}
 	web_site(cluster->certificates)->balance = web_settings(cluster)->balance;
 	web_site(cluster->ssh)->balance = web_settings(cluster)->balance;
-	web_settings(cluster)->front |= web_settings(cluster)->refuses_unknown_hosts ||
-					web_settings(cluster)->client_connections ||
-					cluster->idle_stop_ms ||
-					cluster_any_site(cluster, site_can_rest);
 	check_names(parser);
 }
 

@@ -7,8 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "services/web/lighttpd/feature.h"
+#include "services/web/page-cache/feature.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
+#include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
 /* Only the first binding to an interface needs no privilege, and the socket outlives nginx. */
@@ -50,9 +53,30 @@ static int launch(int argc, char **argv)
 	fatal("run %s", argv[1]);
 }
 
+static bool needs_nginx(const struct cluster_share *site)
+{
+	return site_can_rest(site) || cache_site(site)->life_ms > 0;
+}
+
+/* lighttpd alone gets no new features. A key that it cannot enforce belongs here. */
+static void resolve(struct parser *parser)
+{
+	const struct cluster *cluster = parser->cluster;
+	struct web_settings *web = web_settings(cluster);
+
+	web->front |= web->refuses_unknown_hosts || web->client_connections ||
+		      cluster->idle_stop_ms || cluster_any_site(cluster, needs_nginx);
+	for (size_t i = 0; i < cluster->share_count; i++)
+		cluster->share[i].behind_nginx = web->front;
+}
+
 static const struct worker workers[] = {
 	{"nginx", launch},
 	{0},
 };
 
-const struct feature nginx_feature = {.variables = nginx_variables, .workers = workers};
+const struct feature nginx_feature = {
+	.resolve = resolve,
+	.variables = nginx_variables,
+	.workers = workers,
+};

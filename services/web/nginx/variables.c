@@ -26,9 +26,10 @@ static size_t sites_behind(const struct expansion *e)
 	return has_front(e) ? e->cluster->share_count : 0;
 }
 
+/* The variable has the name of a service that only a cluster with nginx has. */
 static bool read_service(struct expansion *e)
 {
-	return !has_front(e) || variable_add(e, "nginx");
+	return !has_front(e) || variable_add(e, e->name);
 }
 
 /* An empty word, so that a word or line with it stays as it is, or is left out. */
@@ -298,6 +299,9 @@ static bool read_text_types(struct expansion *e)
 
 const struct variable nginx_variables[] = {
 	{"nginx", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"access-logs", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"access-log-store", OF_CLUSTER, FORM_LIST, .read = read_service},
+	{"share-owners", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"direct", OF_CLUSTER, FORM_LIST, .read = read_switch},
 	{"direct.balancer", OF_CLUSTER, FORM_LIST, .read = read_direct_balancer},
 	{"direct.sites", OF_CLUSTER, FORM_LIST, .read = read_direct_sites},

@@ -60,7 +60,7 @@ static void resolve(struct parser *parser)
 	     site < cluster->share + cluster->share_count; site++) {
 		if (!cache_site(site)->life_ms)
 			continue;
-		web_settings(cluster)->front = web_site(site)->cached = true;
+		web_site(site)->cached = true;
 		demand_of(cluster)->given_bytes += cache_site(site)->bytes;
 		demand_of(cluster)->others += !cache_site(site)->bytes;
 	}
