@@ -20,11 +20,15 @@ TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
 
-@contextlib.contextmanager
-def running(description: str | None) -> Iterator[nodes.Cluster]:
+def new_parser(description: str | None) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--state", metavar="DIR", help="of `demo --app wordpress` that is running; its settings and files are changed")
-    if state := parser.parse_args().state:
+    return parser
+
+
+@contextlib.contextmanager
+def running(state: str | None) -> Iterator[nodes.Cluster]:
+    if state:
         cluster = nodes.Cluster(state, plain=False)
         cluster.state, cluster.port = nodes.state.State(state), json.loads(pathlib.Path(state, "options").read_bytes())["port"]
         yield cluster

@@ -3,6 +3,7 @@
 The cluster is booted twice, with blank disks and with the disks of the first time, in a directory of its own.
 """
 
+import argparse
 import json
 import os
 import shutil
@@ -18,6 +19,7 @@ import agent  # pylint: disable=wrong-import-position
 import cluster as recipe  # pylint: disable=wrong-import-position
 from state import State  # pylint: disable=wrong-import-position
 
+BUILD = os.environ.get("BUILD", os.path.join(TOP, "build"))
 PORT = 8079
 HELPERS = ("supervisor", "gossip", "log", "agent")
 
@@ -71,21 +73,24 @@ def report(state):
         boot_ms, memory, free = inside(state, ports)
         line(f"{name}: from PID 1's start until all is ready", f"{boot_ms / 1000:.1f} s")
         line(f"{name}: processor time of its QEMU until then", f"{processor_seconds(state.process(name).pid()):.1f} s")
-        line(f"{name}: memory available inside, of 256 MiB", f"{free // 1024} MiB")
+        line(f"{name}: memory available inside", f"{free // 1024} MiB")
         line(f"{name}: memory (RSS / PSS)", ", ".join(f"{key} {rss}/{pss} KiB" for key, (rss, pss) in memory.items()))
 
 
 def main():
+    argparse.ArgumentParser(description=__doc__).parse_args()
     directory = tempfile.mkdtemp(prefix="demo-bench-")
     try:
         line("load of this machine before", f"{os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
-        demo(directory, "up")  # bakes and unpacks what is not there yet
+        state = State(directory)
+        state.make()
+        recipe.Cluster(state, BUILD, None, None).prepare(print)  # bakes what is not there yet
         demo(directory, "reset")
         line("demo up, blank disks: first page after", f"{demo(directory, 'up'):.1f} s")
         while subprocess.run(["/usr/bin/python3", os.path.join(TOP, "image/demo/demo.py"), f"--state={directory}", "status"],
                              capture_output=True, check=False).returncode != 0:
             time.sleep(1)
-        report(State(directory))
+        report(state)
         line("demo down", f"{demo(directory, 'down'):.1f} s")
         line("demo up, the same disks: first page after", f"{demo(directory, 'up'):.1f} s")
     finally:
@@ -93,4 +98,5 @@ def main():
         shutil.rmtree(directory, ignore_errors=True)
 
 
-main()
+if __name__ == "__main__":
+    main()

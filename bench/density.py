@@ -129,7 +129,9 @@ def measure_server(cluster: Cluster) -> dict[str, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sites", type=int, default=100, metavar="N", help="copies of WordPress (100)")
-    with full.running(Cluster(parser.parse_args().sites)) as cluster:
+    if (count := parser.parse_args().sites) < 2:
+        parser.error(f"--sites: found {count}, expected 2 or more")
+    with full.running(Cluster(count)) as cluster:
         columns = measure_cluster(cluster)
     columns.append(measure_server(cluster))
     print_table(["", "four php nodes", "two", "one server"], {name: [f"{values[name]:.1f}" for values in columns] for name in columns[0]})

@@ -3,6 +3,7 @@
 The counts hold on real machines too. They include the background work of an idle cluster.
 """
 
+import argparse
 import functools
 import io
 import pathlib
@@ -14,17 +15,18 @@ import zipfile
 from collections.abc import Callable
 
 import stock_server
-from default_cluster import BLOG, PATIENCE_S, get, https_port, print_table, running
+from default_cluster import BLOG, PATIENCE_S, get, https_port, new_parser, print_table, running
 
 import application
 import nodes
 
 DATA = ("data1", "data2")
-FILES, FILL_FILES, WRITERS = 200, 1000, 8
+FILL_TIMES, UPDATE_TIMES, WRITERS = 5, 3, 8  # the first two: as many files as --files
 OPERATIONS = {"new file of 6 KB": "write", "chmod": "chmod", "rename": "rename", "delete": "delete"}
 COLUMNS = ("KiB to each disk", "flushes: server", "peer", "packets at the peer", "NFS requests", "in a second")
-# A fifth of WordPress, and what files.php needs.
-UPDATED = ("wp-admin/**/*.*", *(f"wp-includes/{name}.php" for name in "load plugin formatting functions option class-wp-error class-wp-hook".split()))
+UPDATED = "wp-admin/**/*.*"  # a fifth of WordPress
+NEEDED = [*(f"wp-includes/{name}.php" for name in "load plugin formatting functions option class-wp-error class-wp-hook".split()),
+          *(f"wp-admin/includes/{name}.php" for name in ("file", "class-wp-filesystem-base", "class-wp-filesystem-direct"))]  # by files.php
 Work = Callable[[], object]
 
 
@@ -37,32 +39,33 @@ def counters(cluster: nodes.Cluster, site: str) -> list[float]:
     return [own[6] / 2, own[15], peer[15], max(int(card[1]) + int(card[9]) for card in cards), requests]
 
 
-def small_files() -> bytes:
+def small_files(count: int) -> bytes:
     """An archive with a new folder."""
     archive, folder = io.BytesIO(), secrets.token_hex(4)
     with tarfile.open(fileobj=archive, mode="w:gz") as tar:
-        for number in range(FILL_FILES):
+        for number in range(count):
             info = tarfile.TarInfo(f"{folder}/{number // 20}/{number}.php")
             info.size = 6000
             tar.addfile(info, io.BytesIO(b"x" * info.size))
     return archive.getvalue()
 
 
-def site_files() -> dict[str, bytes]:
-    wordpress = application.share_of(application.place("wordpress"), nodes.BUILD, print).folder
+def site_files(count: int) -> dict[str, bytes]:
+    wordpress = pathlib.Path(application.share_of(application.place("wordpress"), nodes.BUILD, print).folder, "wordpress")
     package = io.BytesIO()
     with zipfile.ZipFile(package, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as core:
-        for pattern in UPDATED:
-            for path in sorted(pathlib.Path(wordpress, "wordpress").glob(pattern)):
-                core.write(path, path.relative_to(f"{wordpress}/wordpress"))
-    return {"files.php": pathlib.Path(__file__).with_suffix(".php").read_bytes(), "fill.tar": small_files(), "wordpress.zip": package.getvalue()}
+        for path in dict.fromkeys([*sorted(wordpress.glob(UPDATED))[:UPDATE_TIMES * count], *(wordpress / name for name in NEEDED)]):
+            core.write(path, path.relative_to(wordpress))
+    return {"files.php": pathlib.Path(__file__).with_suffix(".php").read_bytes(), "fill.tar": small_files(FILL_TIMES * count),
+            "wordpress.zip": package.getvalue()}
 
 
-def measure(cluster: nodes.Cluster, site: str, page: Callable[[str], str], writers: Work, fill: Work, core_files: int) -> dict[str, list[float]]:
+def measure(cluster: nodes.Cluster, site: str, page: Callable[[str], str], writers: Work, fill: Work, count: int,
+            core_files: int) -> dict[str, list[float]]:
     """`page` takes a query, and returns the output."""
     folder, rows = secrets.token_hex(4), {}
 
-    def run(what: str, files: int = FILES) -> bool:
+    def run(what: str, files: int = count) -> bool:
         if not (output := page(f"do={what}&in={folder}&files={files}")).endswith("done"):
             raise nodes.CommandFailed(f"{what}: {output}")
         return True
@@ -76,27 +79,27 @@ def measure(cluster: nodes.Cluster, site: str, page: Callable[[str], str], write
 
     nodes.wait_for("the page", lambda: run("write", 0), 300)
     for name, what in OPERATIONS.items():
-        add_row(name, FILES, functools.partial(run, what))
-    add_row(f"new file, {WRITERS} writers", 2 * FILES, writers)
-    add_row("file of `fill`", FILL_FILES, fill)
+        add_row(name, count, functools.partial(run, what))
+    add_row(f"new file, {WRITERS} writers", 2 * count, writers)
+    add_row("file of `fill`", FILL_TIMES * count, fill)
     add_row(f"one of {core_files} files of a WordPress update", core_files, lambda: run("update", files=1))
     return rows
 
 
-def measure_stock(cluster: nodes.Cluster, files: dict[str, bytes], queries: list[str], core_files: int) -> dict[str, list[float]]:
+def measure_stock(cluster: nodes.Cluster, files: dict[str, bytes], queries: list[str], count: int, core_files: int) -> dict[str, list[float]]:
     stock_server.start(cluster, files, queries)
     cluster.wait_ready(stock_server.SCRIPTS)
     return measure(cluster, "stock", lambda query: str(cluster.do("php1", *stock_server.FCGI.split(), query, timeout=PATIENCE_S)),
                    lambda: cluster.do("php1", "start", "writers", timeout=PATIENCE_S),
-                   lambda: cluster.do(DATA[0], "start", "fill", timeout=PATIENCE_S), core_files)
+                   lambda: cluster.do(DATA[0], "start", "fill", timeout=PATIENCE_S), count, core_files)
 
 
-def compare(cluster: nodes.Cluster) -> None:
-    files = site_files()
+def compare(cluster: nodes.Cluster, count: int) -> None:
+    files = site_files(count)
     core_files = len(zipfile.ZipFile(io.BytesIO(files["wordpress.zip"])).namelist())
     cluster.apply(re.sub("(cron|warm-up) = .*\n", "", cluster.cluster_file()))
     cluster.send(DATA[0], f"{BLOG}/wordpress", files)
-    queries = [f"do=write&in={secrets.token_hex(4)}&files={2 * FILES // WRITERS}" for _ in range(WRITERS)]
+    queries = [f"do=write&in={secrets.token_hex(4)}&files={2 * count // WRITERS}" for _ in range(WRITERS)]
 
     def own_page(query: str) -> str:
         return get(https_port(cluster), BLOG, f"/files.php?{query}")[1].decode()
@@ -105,11 +108,21 @@ def compare(cluster: nodes.Cluster) -> None:
         assert set(nodes.at_once(*(functools.partial(own_page, query) for query in queries))) == {"done"}
 
     ours = measure(cluster, BLOG, own_page, own_writers,
-                   lambda: cluster.feed(DATA[0], ["fill", BLOG, "--replace"], io.BytesIO(files["fill.tar"])), core_files)
-    stock = measure_stock(cluster, files, queries, core_files)
+                   lambda: cluster.feed(DATA[0], ["fill", BLOG, "--replace"], io.BytesIO(files["fill.tar"])), count, core_files)
+    stock = measure_stock(cluster, files, queries, count, core_files)
     print_table(["for each: ours / stock", *COLUMNS], {name: [f"{a:.1f} / {b:.1f}" for a, b in zip(ours[name], stock[name])] for name in ours})
 
 
+def add_size(parser: argparse.ArgumentParser) -> None:
+    def number(text: str) -> int:
+        return -(-int(text) // WRITERS) * WRITERS
+
+    parser.add_argument("--files", type=number, default=200, metavar="N", help=f"for each operation, rounded up to a multiple of {WRITERS} (200)")
+
+
 if __name__ == "__main__":
-    with running(__doc__) as demo:
-        compare(demo)
+    parser = new_parser(__doc__)
+    add_size(parser)
+    options = parser.parse_args()
+    with running(options.state) as demo:
+        compare(demo, options.files)

@@ -1,11 +1,12 @@
 """The gossip beside serf (Debian's package serf): real processes, each on an address in a network namespace of its own on
-one bridge; above 20, on addresses of the loopback device of one namespace. gossip.py [6] [100]: which sizes; both if none is given. Root only.
+one bridge; above 20, on addresses of the loopback device of one namespace. Root only.
 
 Both are measured from outside in the same way: bytes and packets at the bridge's ports (or the loopback device), with all headers; processor and
 memory from /proc; the time of a death from kill(2) until each of the others says so on its own output. All of them, serf too,
 have the best nice value: what else the machine does is no part of this.
 """
 
+import argparse
 import json
 import os
 import pathlib
@@ -190,9 +191,9 @@ def memory_kib(pid):
     return int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii"))[1])
 
 
-def load(system, network, count):
+def load(system, network, count, duration):
     before, cpu, start = traffic(network), [processor(system.pid(i)) for i in range(count)], time.monotonic()
-    system.wait(LOAD_SECONDS)
+    system.wait(duration)
     seconds, after = time.monotonic() - start, traffic(network)
     used = [processor(system.pid(i)) - cpu[i] for i in range(count)]
     return {"packets/s": (after[0] - before[0]) / seconds / count, "bytes/s": (after[1] - before[1]) / seconds / count,
@@ -215,7 +216,7 @@ def deaths(system, count, rounds):
             "all know s": statistics.median(whole), "worst s": max(whole), "not seen": unseen}
 
 
-def starved(system, network, count):
+def starved(system, network, count, duration):
     """One node with a tenth of its processor, and losses everywhere: whom do they call dead?"""
     for i in range(count):
         subprocess.run(network.command(i, [
@@ -223,7 +224,7 @@ def starved(system, network, count):
             f"add rule ip t in iif eth0 numgen random mod 100 < {LOSS_PERCENT} drop"]), check=True)
     system.wait(2)
     system.forget()
-    end, pid = time.monotonic() + STARVED_SECONDS, system.pid(count - 1)
+    end, pid = time.monotonic() + duration, system.pid(count - 1)
     while time.monotonic() < end:
         os.kill(pid, signal.SIGSTOP)
         system.wait(STOPPED_MS / 1000)
@@ -233,29 +234,35 @@ def starved(system, network, count):
             "suspicions": system.said("suspect", count - 1)}
 
 
-def measure(make, count, rounds):
+def measure(make, count, rounds, seconds):
     with (Network if count <= 20 else Loopback)(count) as network, make(network) as system:
         system.up()
         system.wait(3)
-        result = load(system, network, count)
+        result = load(system, network, count, seconds or LOAD_SECONDS)
         result.update(deaths(system, count, rounds))
         if count <= 6:
-            result.update(starved(system, network, count))
+            result.update(starved(system, network, count, seconds or STARVED_SECONDS))
     words = ", ".join(f"{key} {value:.2f}" if isinstance(value, float) else f"{key} {value}" for key, value in result.items())
     print(f"{count} nodes, {system.name}: {words}", flush=True)
 
 
 def main():
-    sizes = [int(word) for word in sys.argv[1:]] or [6, 100]
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--sizes", type=int, nargs="+", default=[6, 100], metavar="N", help="nodes (6 100)")
+    parser.add_argument("--count", type=int, metavar="N", help="kills of each program (3 to 20)")
+    parser.add_argument("--seconds", type=float, metavar="S", help=f"to measure the load ({LOAD_SECONDS}) and to starve a node ({STARVED_SECONDS})")
+    options = parser.parse_args()
     os.setpriority(os.PRIO_PROCESS, 0, -20)
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
     print(f"load of the machine before: {os.getloadavg()[0]:.1f}", flush=True)
-    for count in sizes:
+    for count in options.sizes:
         rounds = 20 if count <= 6 else 5
-        measure(lambda network, count=count: Ours(network, count), count, rounds)
+        measure(lambda network, count=count: Ours(network, count), count, options.count or rounds, options.seconds)
         for profile in ("lan", "local") if count <= 6 else ("lan",):
-            measure(lambda network, count=count, profile=profile: Serf(network, count, profile), count, max(rounds // 3, 3))
+            measure(lambda network, count=count, profile=profile: Serf(network, count, profile), count,
+                    options.count or max(rounds // 3, 3), options.seconds)
     print(f"load after: {os.getloadavg()[0]:.1f}")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -3,10 +3,10 @@
 The clock of that machine goes on by a nanosecond with each instruction, and at once to the next event when there is nothing to do
 (QEMU's -icount): what comes out is the same within 1 % on any host, however busy. bench/race.c looks on from inside.
 
-    ./build.sh bench inits            # all of them
-    python3 bench/inits.py NAME…      # some
+    ./build.sh bench inits
 """
 
+import argparse
 import os
 import re
 import shutil
@@ -165,7 +165,10 @@ def race(name: str, race_program: str, kernel: str, where: str, random: bool = T
     return f"| {name}{'' if random else ', no hardware random generator'} | {int(found[1]) / 1000:.1f} | {again:.1f} | {off:.1f} | {found[2]} |"
 
 
-def main(names: list[str]) -> None:
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", nargs="+", choices=INITS, help="these inits (all)")
+    names = parser.parse_args().only
     where = tempfile.mkdtemp(prefix="bench-inits-")
     try:
         program = os.path.join(where, "race")
@@ -182,4 +185,4 @@ def main(names: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main()

@@ -3,6 +3,7 @@
 The cluster is plain, because the tunnel would hide the messages.
 """
 
+import argparse
 import collections
 import io
 import pathlib
@@ -12,7 +13,7 @@ import time
 from collections.abc import Iterator
 
 from default_cluster import PATIENCE_S, print_table
-from files import DATA, FILES, FILL_FILES, OPERATIONS, Work, small_files
+from files import DATA, FILL_TIMES, OPERATIONS, Work, add_size, small_files
 
 import nodes
 
@@ -60,27 +61,32 @@ def row(cluster: nodes.Cluster, files: int, work: Work) -> list[str]:
     return [*(f"{sum(found[kind] for kind in kinds) / files:.1f}" for kinds in TYPES.values()), f"{rate:.0f}"]
 
 
-def measure(cluster: nodes.Cluster) -> dict[str, list[str]]:
+def measure(cluster: nodes.Cluster, count: int) -> dict[str, list[str]]:
+    filled = FILL_TIMES * count
+
     def page(path: str, expected: str) -> None:
         assert (found := cluster.get(path, SITE, PATIENCE_S)) == (200, expected), found
 
     def fill() -> None:
-        cluster.feed(DATA[0], ["fill", SITE, "--replace"], io.BytesIO(small_files()))
+        cluster.feed(DATA[0], ["fill", SITE, "--replace"], io.BytesIO(small_files(filled)))
 
     cluster.make_site(a={"walk.php": WALK, "files.php": pathlib.Path(__file__).with_name("files.php").read_text()})
     cluster.up()
     cluster.wait_home()
-    rows = {name: row(cluster, FILES, lambda: page(f"/files.php?do={what}&in=new&files={FILES}", "done")) for name, what in OPERATIONS.items()}
-    rows["file of `fill`"] = row(cluster, FILL_FILES, fill)
+    rows = {name: row(cluster, count, lambda: page(f"/files.php?do={what}&in=new&files={count}", "done")) for name, what in OPERATIONS.items()}
+    rows["file of `fill`"] = row(cluster, filled, fill)
     cluster.demo("down", timeout=nodes.UP_S)
     cluster.up()
     cluster.wait_home()
-    rows["first `stat` after a boot"] = row(cluster, FILL_FILES, lambda: page("/walk.php", str(FILL_FILES)))
+    rows["first `stat` after a boot"] = row(cluster, filled, lambda: page("/walk.php", str(filled)))
     cluster.demo("stop", DATA[1])
-    rows["file of `fill`, one data node"] = row(cluster, FILL_FILES, fill)
+    rows["file of `fill`, one data node"] = row(cluster, filled, fill)
     return rows
 
 
 if __name__ == "__main__":
-    with nodes.own_machines("bench-locks") as demo:
-        print_table(["for each", *TYPES, "in a second"], measure(demo))
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_size(parser)
+    options = parser.parse_args()
+    with nodes.own_machines("bench-locks", plain=True) as demo:
+        print_table(["for each", *TYPES, "in a second"], measure(demo, options.files))

@@ -287,7 +287,7 @@ class Local(lone.Lone):
 
 class Demo(nodes.Cluster):
     def __init__(self, directory: str, app: str) -> None:
-        super().__init__(directory)
+        super().__init__(directory, plain=True)
         self.app = app
 
     def begin(self) -> None:
@@ -375,11 +375,11 @@ def capacity(demo: Demo, names: Sequence[str], page: str, count: int) -> float:
     return count / max(spent.values())
 
 
-def one_against_two(demo: Demo, page: str) -> None:
-    both = capacity(demo, list(nodes.NODES), page, 200)
+def one_against_two(demo: Demo, page: str, count: int) -> None:
+    both = capacity(demo, list(nodes.NODES), page, count)
     demo.demo("stop", "php2")
     wait_for("php1 alone", lambda: demo.members("web1")["php2"]["state"] in ("dead", "left"))
-    one = capacity(demo, [name for name in nodes.NODES if name != "php2"], page, 100)
+    one = capacity(demo, [name for name in nodes.NODES if name != "php2"], page, count // 2)
     print(f"pages a second, a processor for each machine: {one:.2f} with one PHP machine, {both:.2f} with two: {both / one:.2f} times", flush=True)
 
 
@@ -407,7 +407,7 @@ def main() -> None:
             beside(demo, local, page, options.count, options.cold)
         local.kill()
         if options.app == "dokuwiki":
-            one_against_two(demo, page)
+            one_against_two(demo, page, max(5 * options.count, 4 * WORKERS))
     finally:
         if local:
             local.kill()

@@ -2,6 +2,7 @@
 installed, beside s6 and runit; what it costs when idle, and with 500 services. ./build.sh bench restart
 """
 
+import argparse
 import contextlib
 import os
 import shutil
@@ -15,10 +16,8 @@ import time
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.path.join(os.environ.get("BUILD", os.path.join(TOP, "build")), "supervisor")
-KILLS = int(os.environ.get("KILLS", "300"))
 # s6-supervise and runsv wait until a second has passed since the last start: they are measured after that.
 KILLS_OF_OTHERS = 15
-IDLE_S = 20
 TURNS = 2000
 POOLS = 8
 SLEEPER = "start = /bin/sleep 1000000\n"
@@ -98,15 +97,15 @@ def show(text, times, base):
     return median
 
 
-def bench_latency(directory, victim):
+def bench_latency(directory, victim, kills, others):
     with running([victim.program, "loop", *victim.command]):
-        base = show("bare fork/exec loop", victim.measure(KILLS), 0)
+        base = show("bare fork/exec loop", victim.measure(kills), 0)
     victim.end()
     quick = f"start = {' '.join(victim.command)}\nrestart-delay = 1ms\nrestart-delay-max = 1ms\n"
     with supervisor(directory, {"victim": quick}):
-        show("supervisor, restart-delay = 1ms", victim.measure(KILLS), base)
-    with supervisor(directory, {"victim": quick, **{f"other{i}": SLEEPER for i in range(200)}}):
-        show("the same beside 200 other services", victim.measure(KILLS), base)
+        show("supervisor, restart-delay = 1ms", victim.measure(kills), base)
+    with supervisor(directory, {"victim": quick, **{f"other{i}": SLEEPER for i in range(others)}}):
+        show(f"the same beside {others} other services", victim.measure(kills), base)
     for program in ("s6-supervise", "runsv"):
         if not shutil.which(program):
             line(program, "is not installed")
@@ -117,7 +116,7 @@ def bench_latency(directory, victim):
             file.write(f"#!/bin/sh\nexec {' '.join(victim.command)}\n")
         os.chmod(service + "/run", 0o755)
         with running([program, service]):
-            show(f"{program}, after a second of running", victim.measure(KILLS_OF_OTHERS, 1.1), base)
+            show(f"{program}, after a second of running", victim.measure(min(kills, KILLS_OF_OTHERS), 1.1), base)
         victim.end()
 
 
@@ -131,14 +130,14 @@ def cpu_ns(pid):
         return int(file.read().split()[0])
 
 
-def bench_idle(pid, services):
+def bench_idle(pid, services, seconds):
     """Each connection that comes and goes is two turns: an event, and all decisions taken anew."""
     status = f"/proc/{pid}/status"
     time.sleep(1)  # the last connection's end is behind it
     before = number_in(status, "voluntary_ctxt_switches")
-    time.sleep(IDLE_S)
+    time.sleep(seconds)
     wakes = number_in(status, "voluntary_ctxt_switches") - before
-    line(f"{services} services, idle: wake-ups in a minute", f"{wakes * 60 / IDLE_S:.0f}")
+    line(f"{services} services, idle: wake-ups in a minute", f"{wakes * 60 / seconds:.0f}")
     line(f"{services} services: resident memory", f"{number_in(status, 'VmRSS')} KiB")
 
 
@@ -150,11 +149,11 @@ def bench_turn(pid, control, services):
     line(f"{services} services: an event and its decisions", f"{(cpu_ns(pid) - before) / TURNS / 1000:.1f} us")
 
 
-def bench_size(directory):
-    for services in (1, 500):
+def bench_size(directory, most, seconds):
+    for services in (1, most):
         each = -(-services // POOLS)
         files = {"single": SLEEPER} if services == 1 else {
-            f"pool{i}": SLEEPER + f"instances = {min(each, services - i * each)}\n" for i in range(POOLS)}
+            f"pool{i}": SLEEPER + f"instances = {min(each, services - i * each)}\n" for i in range(POOLS) if i * each < services}
         start = time.perf_counter()
         with supervisor(directory, files) as (pid, control):
             while children(pid) < services:
@@ -162,7 +161,7 @@ def bench_size(directory):
             line(f"{services} services: from exec to the last one's start", f"{time.perf_counter() - start:.2f} s")
             time.sleep(2)
             bench_turn(pid, control, services)
-            bench_idle(pid, services)
+            bench_idle(pid, services, seconds)
 
 
 def children(pid):
@@ -171,11 +170,16 @@ def children(pid):
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--count", type=int, default=300, metavar="N", help="kills of each program (300)")
+    parser.add_argument("--services", type=int, default=500, metavar="N", help="of the large profile, at most 512 (500)")
+    parser.add_argument("--seconds", type=float, default=20, metavar="S", help="to watch an idle supervisor (20)")
+    options = parser.parse_args()
     directory = tempfile.mkdtemp(prefix="bench-restart-")
     try:
         victim = Victim(directory)
-        bench_latency(directory, victim)
-        bench_size(directory)
+        bench_latency(directory, victim, options.count, min(options.services, 200))
+        bench_size(directory, options.services, options.seconds)
     finally:
         shutil.rmtree(directory, ignore_errors=True)
 

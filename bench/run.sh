@@ -1,45 +1,33 @@
 #!/bin/bash
-# run.sh [NAME… [OPTION…]]: measures, and prints what bench/README.md records. Run as: ./build.sh bench …
+# run.sh [NAME… | NAME OPTION…]: measures, and prints what bench/README.md records. Run as: ./build.sh bench …
 #
-#   size    the program: file, sections, and what each library adds
-#   build   how long a build takes: from nothing but the static libraries, and with nothing to do
-#   boot    the images in each form until their first program runs, under QEMU's translator
-#           (minutes; only when asked for)
-#   restart how soon a killed service runs again, beside a bare loop; idle and with 500 services
-#           (a minute; only when asked for)
-#   inits   lighttpd started by each of Debian's inits and by ours, with instructions counted (5 minutes; only
-#           when asked for; `inits.py NAME` for one)
-#   demo    the demo: time to the first page, boot of each role, memory (minutes; only when asked for)
-#   gossip  the gossip beside serf: 6 and 100 processes in network namespaces (some 12 minutes; root;
-#           only when asked for; `gossip.py 6` for six alone)
-#   failover  what visitors see when a machine dies, or something is moved, in the six machines, with our
-#           leases and with keepalived (half an hour for 20 of each; only when asked for; options behind it
-#           are its own: `bench failover --minutes 10 --resume`, `--count N`, `--case web,data`)
-#   beside  the same on two clusters that take turns: `--commit COMMIT` or `--plain` (half an hour; only
-#           when asked for)
-#   keepalived  a service address beside Debian's keepalived, in network namespaces (some 15 minutes; root;
-#           only when asked for)
-#   sandbox what a cage costs from fork to exec and for each system call, beside systemd (a minute; root,
-#           cgroup2, not in a container; only when asked for; `--count N` starts of each)
-#   sites   boot, `apply` and memory with 10, 100 and 1,000 small sites (half an hour; only when asked for)
-#   density the memory of WordPress sites on four php nodes, on two, and on one server (three hours; only when
-#           asked for; `--sites N`)
-#   waking  the first page of a resting WordPress (10 minutes; only when asked for)
-#   web     files, cached pages and TLS connections beside plain nginx (10 minutes; only when asked for)
-#   files   flushes, bytes and packets for each small file, beside NFS on ext4 on DRBD (20 minutes; only when
-#           asked for)
-#   locks   the DLM's messages for each small file (5 minutes; only when asked for)
-#   full    takeover, rejoin, drain, backup and memory of an empty cluster, and of aged ones with 30,000 and
-#           300,000 files (hours; only when asked for)
-#   site    a wiki's pages from the replicated filesystem, beside the same files on a local disk, and what a
-#           second PHP machine adds (6 minutes, with `--app wordpress` 25; only when asked for; `--count N` rounds)
-#   all     size and build (the default)
+#   all         size and build (the default)
+#   size        the program: file, sections, and lines of source
+#   build       how long a build takes: from nothing but the static libraries, and with nothing to do
+#
+# The others have options: `NAME --help` lists them.
+#
+#   boot        the images in each form until their first program runs, emulated (minutes)
+#   restart     how soon a killed service runs again, beside a bare loop; idle and with 500 services (a minute)
+#   inits       lighttpd started by each of Debian's inits and by ours, with instructions counted (5 minutes)
+#   demo        the demo: time to the first page, boot of each role, memory (minutes)
+#   gossip      the gossip beside serf: 6 and 100 processes in network namespaces (12 minutes; root)
+#   failover    what clients see when a node dies or an address moves, with leases and with keepalived (half an hour)
+#   beside      the same on two clusters that take turns: `--commit COMMIT` or `--plain` (half an hour)
+#   keepalived  a service address beside Debian's keepalived, in network namespaces (15 minutes; root)
+#   sandbox     what a sandbox costs at the start and for each system call, beside systemd (a minute; root, cgroup2)
+#   sites       boot, `apply` and memory with 10, 100 and 1,000 small sites (half an hour)
+#   density     the memory of WordPress sites on four php nodes, on two, and on one server (three hours)
+#   waking      the first page of a resting WordPress (10 minutes)
+#   web         files, cached pages and TLS connections beside plain nginx (10 minutes)
+#   files       flushes, bytes and packets for each small file, beside NFS on ext4 on DRBD (20 minutes)
+#   locks       the DLM's messages for each small file (5 minutes)
+#   full        takeover, rejoin, backup and memory of an empty cluster, and of aged ones with 30,000 and 300,000 files (hours)
+#   site        an application's pages from the cluster, beside a local disk (6 minutes, with `--app wordpress` 25)
 
 set -euo pipefail
 cd "$TOP"
 . "$TOP/image/packages.sh"
-
-WITH_OPTIONS='failover|beside|sandbox|site|sites|density|waking|web|files'
 
 bench_size() {
 	printf '%-44s %8d bytes\n' "build/supervisor" "$(stat -c %s "$BUILD/supervisor")"
@@ -64,57 +52,20 @@ bench_build() {
 	timed "nothing to do" env BUILD="$scratch" "$TOP/build.sh"
 }
 
-bench_boot() {
-	need_packages build bake demo switch
-	/usr/bin/python3 -B "$TOP/bench/boot.py"
-}
-
-bench_restart() {
-	/usr/bin/python3 -B "$TOP/bench/restart.py"
-}
-
-bench_inits() {
-	need_packages build bake demo switch
-	/usr/bin/python3 -B "$TOP/bench/inits.py"
-}
-
-bench_demo() {
-	need_packages build bake demo switch
-	/usr/bin/python3 -B "$TOP/bench/demo.py"
-}
-
-bench_gossip() {
-	need_packages build test bench
-	/usr/bin/python3 -B "$TOP/bench/gossip.py"
-}
-
-bench_failover() {
-	need_packages build bake demo switch bench
-	/usr/bin/python3 -B "$TOP/bench/failover.py" "${options[@]}"
-}
-
-bench_beside() {
-	need_packages build bake demo switch
-	/usr/bin/python3 -B "$TOP/bench/beside.py" "${options[@]}"
-}
-
-bench_keepalived() {
-	need_packages build test bench
-	/usr/bin/python3 -B "$TOP/bench/keepalived.py"
-}
-
-bench_sandbox() {
-	need_packages build test bench
-	/usr/bin/python3 -B "$TOP/bench/sandbox.py" "${options[@]}"
-}
-
-with_demo() { # NAME
-	need_packages build bake demo switch test
-	/usr/bin/python3 -B "$TOP/bench/$1.py" "${options[@]}"
-}
-
 bench_full() {
-	FULL_SIZES='empty tenth full' "$TOP/build.sh" test full -- -k 'loses_power or is_saved'
+	local sizes='empty tenth full' usage='[--sizes empty|tenth|full…]'
+	case ${options[0]-} in
+	'') ;;
+	--sizes) sizes=${options[*]:1} ;;
+	--help) echo "usage: ./build.sh bench full $usage" && return ;;
+	*) die "full: found ${options[0]}, expected $usage" ;;
+	esac
+	FULL_SIZES=$sizes TEST_LOG=$BUILD/bench-full-log "$TOP/build.sh" test full -- -k 'loses_power or is_saved'
+}
+
+program() { # NAME [SECTION…]
+	[ $# -eq 1 ] || [ "${options[0]-}" = --help ] || need_packages build "${@:2}"
+	/usr/bin/python3 -B "$TOP/bench/$1.py" "${options[@]}"
 }
 
 main() {
@@ -125,23 +76,25 @@ main() {
 		shift
 	done
 	options=("$@")
-	if [ "${1:-}" = --help ] && ! [[ ${names[*]} =~ ^($WITH_OPTIONS)$ ]]; then
-		names=(help)
-		options=()
-	fi
 	[ ${#names[@]} -gt 0 ] || names=(all)
-	[ ${#options[@]} -eq 0 ] || [[ ${names[*]} =~ ^($WITH_OPTIONS)$ ]] || die "only ${WITH_OPTIONS//|/, } have options, found: $*"
+	if [ $# -gt 0 ] && [[ ${names[*]} =~ ^(all|size|build|help)$|\  ]]; then
+		[ "$1" = --help ] || die "found $1 after ${names[*]}, expected options only after one name that has some (./build.sh bench help)"
+		names=(help)
+	fi
 	for name in "${names[@]}"; do
 		case $name in
-		size | build | boot | restart | inits | demo | gossip | failover | beside | keepalived | sandbox | full) "bench_$name" ;;
-		sites | density | waking | web | files | locks) with_demo "$name" ;;
-		site) with_demo pages ;;
+		size | build | full) "bench_$name" ;;
+		restart) program restart ;;
+		gossip | keepalived | sandbox) program "$name" test bench ;;
+		boot | inits | demo | beside | failover) program "$name" bake demo switch ;;
+		sites | density | waking | web | files | locks) program "$name" bake demo switch test ;;
+		site) program pages bake demo switch test ;;
 		all)
 			bench_size
 			bench_build
 			;;
 		help) sed -n '2,/^$/s/^# \{0,1\}//p' "$0" ;;
-		*) die "unknown measurement '$name'; expected size, build, boot, restart, inits, demo, gossip, failover, beside, keepalived, sandbox, site, sites, density, waking, web, files, locks, full, all" ;;
+		*) die "unknown measurement '$name'; expected $(sed -n 's/^#   \([a-z]*\) .*/\1/p' "$0" | paste -sd , | sed 's/,/, /g')" ;;
 		esac
 	done
 }

@@ -32,7 +32,7 @@ FORK, EXEC = 1, 2
 # What of services/php/php-cgi/php-cgi@.service is no cage; and what cluster.conf would say of the share.
 NO_CAGE = ("description", "kind", "instances", "prefork", "start", "listen", "listen-from", "defer-accept",
            "requires", "wants", "ready", "environment", "environment-file", "template", "after", "on-demand", "stop-signal",
-           "slice", "slice-memory-max", "slice-cpu-max",
+           "slice", "slice-memory-max", "slice-cpu-max", "slice-freezer",
            "restart", "restart-delay", "restart-delay-max", "healthy-after", "stop-timeout", "memory-max", "pids-max", "oom-score")
 SHARE = {"%{share.user}": "800", "%{share.seccomp}": "@php", "%{share.no-shell}": "", "%{share.database-sockets}": "64",
          "%{gossip-port} %{operator-port}": "7946", "/srv/%i": "/opt/site", "%i": "site"}
@@ -158,7 +158,7 @@ class System:
         self.said = open(self.directory / f"{self.name}.log", "wb")
         self.process = subprocess.Popen(
             ["sh", "-c", 'echo $$ >"$0/cgroup.procs"; exec "$@"', self.cgroup, "unshare", "--mount", "--pid", "--ipc", "--uts", "--cgroup",
-             "--fork", "--kill-child", "sh", "-c", setup, "sh", *self.command], stdin=subprocess.DEVNULL, stdout=self.said,
+             "--net", "--fork", "--kill-child", "sh", "-c", setup, "sh", *self.command], stdin=subprocess.DEVNULL, stdout=self.said,
             stderr=self.said, start_new_session=True)
         try:
             self.pid = self.wait(lambda: self.children() and self.children()[0])

@@ -22,7 +22,6 @@ from pages import Machines
 import nodes
 
 BUSY = ["wordpress.example", "b.example", *(f"s{number}.example" for number in range(2, 10))]
-SAMPLES = 3
 
 
 def seconds(work: Callable[[], object]) -> float:
@@ -77,21 +76,21 @@ def boot_times(cluster: nodes.Cluster) -> dict[str, float]:
                                              for node in nodes.of_role(role)) / 1000 for role in ("data", "web", "php")}
 
 
-def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
+def measure(cluster: nodes.Cluster, count: int, samples: int) -> dict[str, float]:
     row = boot_times(cluster)
     machines = Machines({node: cluster.state.process(node).pid() for node in nodes.NODES})
     machines.learn_idle(20)
     row["idle, six VMs, % of a processor"] = 100 * sum(machines.idle.values())
     row["first page of a resting site, s"] = statistics.median(wait_page(cluster, site) for site in BUSY[2:])
-    row["first page after a restart of PHP, s"] = statistics.median(php_start(cluster, site) for site in BUSY[-SAMPLES:])
+    row["first page after a restart of PHP, s"] = statistics.median(php_start(cluster, site) for site in BUSY[-samples:])
     with busy_sites(cluster):
         row["warm page, ms"] = 1000 * statistics.median(wait_page(cluster, "s2.example") for _ in range(100))
         for role in ("php", "web", "data"):
             row[f"memory of a {role} node, MiB"] = max(used_mib(cluster.read(node, "/proc/meminfo")) for node in nodes.of_role(role))
-        row["`-H … status`, s"] = statistics.median(seconds(lambda: cluster.demo("client", "status")) for _ in range(SAMPLES))
+        row["`-H … status`, s"] = statistics.median(seconds(lambda: cluster.demo("client", "status")) for _ in range(samples))
         new = 3000 + count  # no directory has this name yet
         row["`apply` of one more site, s"] = statistics.median(
-            seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(SAMPLES))
+            seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(samples))
     with busy_sites(cluster):
         row["power cut of the web node, s"] = power_cut(cluster, "web1", "/", 2)
         row["power cut of the file server, s"] = power_cut(cluster, "data1", f"/missing-{count}", 120, 404)
@@ -100,8 +99,11 @@ def measure(cluster: nodes.Cluster, count: int) -> dict[str, float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--sizes", type=int, nargs="+", default=[10, 100, 1000], metavar="N")
-    sizes = sorted(parser.parse_args().sizes)
+    parser.add_argument("--sizes", type=int, nargs="+", default=[10, 100, 1000], metavar="N", help="sites (10 100 1000)")
+    parser.add_argument("--count", type=int, default=3, choices=range(1, len(BUSY) - 1), metavar="N", help="samples of the slow steps (3)")
+    options = parser.parse_args()
+    if (sizes := sorted(options.sizes))[0] < len(BUSY):
+        parser.error(f"--sizes: found {sizes[0]}, expected {len(BUSY)} or more")
     cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"), plain=False)
     columns: list[dict[str, float]] = []
     try:
@@ -111,14 +113,17 @@ def main() -> None:
                 cluster.boot_with_sites(count)
                 cluster.wait_seeds(count)
             cluster.boot_with_sites(count)
-            columns.append(measure(cluster, count))
+            columns.append(measure(cluster, count, options.count))
             print(count, columns[-1], flush=True)
+            if len(sizes) == 1:
+                break
             # So that the next boot has nothing to resynchronise.
             cluster.demo("kill", "data1", code=None)
             cluster.demo("start", "data1")
             cluster.wait_ready(["data1"], 600)
-        cluster.boot_with_sites(sizes[0])
-        print(f"after {sizes[-1] - sizes[0]} sites were removed:", boot_times(cluster))
+        else:
+            cluster.boot_with_sites(sizes[0])
+            print(f"after {sizes[-1] - sizes[0]} sites were removed:", boot_times(cluster))
     finally:
         cluster.reset()
         shutil.rmtree(cluster.directory, ignore_errors=True)

@@ -5,11 +5,10 @@ import re
 import statistics
 import time
 
-from default_cluster import BLOG, print_table, running  # it sets the path of the others
+from default_cluster import BLOG, PATIENCE_S, new_parser, print_table, running  # it sets the path of the others
 
 import nodes
 
-ROUNDS = 3
 PHP = nodes.of_role("php")
 
 
@@ -28,17 +27,24 @@ def page(cluster: nodes.Cluster) -> dict[str, float]:
     return {"seconds": seconds, "NFS requests": requests.total(), **{name: count for name, count in requests.most_common() if count > 9}}
 
 
-def measure(cluster: nodes.Cluster) -> None:
+def rests(cluster: nodes.Cluster) -> bool:
+    time.sleep(2)  # each question is work for an emulated node
+    return not any(f"/srv/{BLOG}" in cluster.mounts(node) for node in PHP)
+
+
+def measure(cluster: nodes.Cluster, count: int) -> None:
     cluster.apply(re.sub("(cron|warm-up) = .*\n", "", cluster.cluster_file()).replace("idle-stop = never", "idle-stop = 10s"))
     rounds = []
-    for _ in range(1 + ROUNDS):  # the emulator translates php-fpm in the first
-        while any(f"/srv/{BLOG}" in cluster.mounts(node) for node in PHP):
-            time.sleep(2)
+    for _ in range(1 + count):  # the emulator translates php-fpm in the first
+        nodes.wait_for("the site rests", lambda: rests(cluster), PATIENCE_S)
         rounds.append([page(cluster) for _ in range(3)][::2])
     print_table(["", "first page", "third page"], {name: [f"{statistics.median(one.get(name, 0) for one in pages):.1f}" for pages in zip(*rounds[1:])]
                                                    for name in rounds[-1][0]})
 
 
 if __name__ == "__main__":
-    with running(__doc__) as demo:
-        measure(demo)
+    parser = new_parser(__doc__)
+    parser.add_argument("--count", type=int, default=3, metavar="N", help="rounds (3)")
+    options = parser.parse_args()
+    with running(options.state) as demo:
+        measure(demo, options.count)

@@ -12,13 +12,13 @@ import statistics
 import time
 from collections.abc import Callable, Sequence
 
-from default_cluster import BLOG, connected, get, https_port, print_table, running  # it sets the path of the others
+from default_cluster import BLOG, connected, get, https_port, new_parser, print_table, running  # it sets the path of the others
 from pages import median_and_range
 
 import nodes
 
 SITE = "b.example"  # without page-cache
-ROUNDS, SECONDS, CLIENTS = 5, 2, 4
+SECONDS, CLIENTS = 2, 4
 STATIC = "x" * 4095 + "\n"
 # On the port of SSH, which the demo forwards and no site uses.
 NGINX = f"""daemon off;
@@ -113,10 +113,10 @@ def connections_per_second(port: int) -> float:
     return per_second([lambda: get(port, SITE, "/static.bin")[0] == 200] * CLIENTS)
 
 
-def measure(cluster: nodes.Cluster) -> None:
+def measure(cluster: nodes.Cluster, count: int) -> None:
     ports = cluster.port + nodes.recipe.SSH_ABOVE, https_port(cluster)
     rows: dict[str, list[list[float]]] = {}
-    for _ in range(ROUNDS):
+    for _ in range(count):
         for name, request in REQUESTS.items():
             rows.setdefault(name, []).append([requests_per_second(cluster, port, *request) for port in ports])
         rows.setdefault("a new TLS connection with one file", []).append([connections_per_second(port) for port in ports])
@@ -126,8 +126,11 @@ def measure(cluster: nodes.Cluster) -> None:
 
 
 if __name__ == "__main__":
-    with running(__doc__) as demo:
+    parser = new_parser(__doc__)
+    parser.add_argument("--count", type=int, default=5, metavar="N", help="rounds (5)")
+    options = parser.parse_args()
+    with running(options.state) as demo:
         demo.send("data2", SITE, {"static.bin": STATIC.encode()})
         start_plain_nginx(demo)
         time.sleep(60)  # a newer file is not cached
-        measure(demo)
+        measure(demo, options.count)

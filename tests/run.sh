@@ -33,7 +33,8 @@
 #
 #   chaos      tests/chaos: faults by a seeded schedule on the VMs, while clients note what is
 #              acknowledged: test chaos [--seed N] [--minutes M] (2 minutes)
-#   full       tests/vm/test_full.py: 300,000 files, 5,000 tables and 100 sites; two hours
+#   full       tests/vm/test_full.py: 300,000 files, 5,000 tables and 100 sites; two hours;
+#              tests/vm/test_bench_full.py: the smallest runs of `bench density` and `bench full`
 #   analyze    tests/analyze.py: static analysis by three tools; minutes
 #   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
 #              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
@@ -63,7 +64,7 @@ chaos_arguments=()
 background_pid=''
 resume='' only_status='' everything=''
 deadline=0
-LOG=$BUILD/test-log
+LOG=${TEST_LOG:-$BUILD/test-log}
 
 export PYTHONDONTWRITEBYTECODE=1
 export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
@@ -332,7 +333,7 @@ stage_processes() {
 }
 
 stage_timed() {
-	need_packages browser old-server
+	need_packages browser old-server bench
 	run_pytest timed
 }
 

@@ -73,6 +73,8 @@ def pytest_configure(config):
 
 
 def part_of(item):
+    if hasattr(item.module, "PART"):
+        return item.module.PART
     if item.path.stem == "test_random_files":
         return "story"
     if item.path.stem in ("test_story", "test_full"):
