@@ -268,6 +268,9 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
             listed = json.loads(certificate(s, "--json").stdout)
             return {row["site"]: row["kind"] for row in listed}
         wait_for("it to be shown", lambda: kind() == {"a.example": "own", "b.example": "self-signed"})
+        row, = json.loads(certificate(s, "show", "a.example", "--json").stdout)
+        assert [(host["name"], host["covered"]) for host in row["hosts"]] == [("a.example", True), ("www.a.example", False)]
+        assert (row["next"]["step"], row["next"]["at"]) == ("replace", row["expires"])
         assert certificate(s, "remove", "a.example").returncode == 0
         wait_for("the other one to be shown", lambda: kind()["a.example"] == "self-signed")
         assert "has no certificate of your own" in certificate(s, "remove", "a.example").stderr

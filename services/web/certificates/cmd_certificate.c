@@ -1,5 +1,5 @@
 /*
- * supervisor certificate [put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
+ * supervisor certificate [show SITE | put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
  * sites' certificates; takes one of the operator's own, a key and its chain in PEM, or gives that
  * up; has those replaced that the cluster gets itself. The service certificates then shows it to visitors.
  */
@@ -63,13 +63,60 @@ static enum pair_kind shown(const struct target *place, const char *site)
 	return kind;
 }
 
-static void list_site(const struct target *place, const char *site, bool json, bool *first)
+/* `leads` is here, elsewhere or unknown. */
+static void put_hosts(bool *first, const struct words *names, const struct pair *trusted)
+{
+	json_open(first, "hosts", '[');
+	for (size_t i = 0; i < names->count; i++) {
+		json_open(first, NULL, '{');
+		json_string(first, "name", names->word[i]);
+		json_bool(first, "covered", trusted && pair_covers(trusted, names->word[i]));
+		json_string(first, "leads", "unknown");
+		json_string(first, "reason", "not checked yet");
+		json_close(first, '}');
+	}
+	json_close(first, ']');
+}
+
+/* `step` is none, replace, renew, order, retry or wait-for-dns. `at` is 0 if it has no time. */
+static void put_next(bool *first, const struct target *place, enum pair_kind kind,
+		     const struct pair *pair)
+{
+	const char *step = "order", *text = "order a certificate";
+	time_t at = 0;
+
+	if (kind == PAIR_OWN) {
+		step = "replace";
+		text = "put a new certificate before this one ends";
+		at = pair->until;
+	} else if (!acme_settings(place->cluster)->directory[0]) {
+		step = "none";
+		text = "set `acme`, or put a certificate";
+	} else if (kind == PAIR_ACME) {
+		step = "renew";
+		text = "renew the certificate";
+		at = pair->until - (pair->until - pair->from) / 3;
+	}
+	json_open(first, "next", '{');
+	json_string(first, "step", step);
+	json_number(first, "at", at);
+	json_string(first, "text", text);
+	json_string(first, "problem", "");
+	json_close(first, '}');
+}
+
+static void list_site(const struct target *place, const struct cluster_share *share, bool json,
+		      bool *first)
 {
 	char path[PAIR_PATH_BYTES], why[PAIR_WHY_BYTES], from[16] = "", until[16] = "";
+	const char *site = share->name;
 	const enum pair_kind kind = shown(place, site);
 	struct arena arena = {0};
+	struct words names = {0};
 	struct pair pair = {0};
 
+	if (!site_names(&arena, share, &names))
+		fatal("%s", site);
 	snprintf(path, sizeof(path), "%s/%s.pem", place->store, site);
 	if (kind < PAIR_KINDS && pair_read(&arena, path, &pair, why)) {
 		pair_day(pair.from, from);
@@ -87,6 +134,10 @@ static void list_site(const struct target *place, const char *site, bool json, b
 		for (size_t i = 0; i < pair.names.count; i++)
 			json_string(first, NULL, pair.names.word[i]);
 		json_close(first, ']');
+		json_number(first, "expires", pair.until);
+		put_hosts(first, &names,
+			  kind < PAIR_SELF_SIGNED && pair.until > time(NULL) ? &pair : NULL);
+		put_next(first, place, kind, &pair);
 		json_close(first, '}');
 	} else {
 		printf("%-32s %-12s %-11s %-11s %s\n", site, name, from, until, pair.issuer);
@@ -94,7 +145,8 @@ static void list_site(const struct target *place, const char *site, bool json, b
 	arena_free(&arena);
 }
 
-static int list(const struct target *place, bool json)
+/* `only` NULL: all sites. */
+static int list(const struct target *place, const struct cluster_share *only, bool json)
 {
 	bool first = true;
 
@@ -104,7 +156,8 @@ static int list(const struct target *place, bool json)
 		printf("%-32s %-12s %-11s %-11s %s\n", "SITE", "CERTIFICATE", "SINCE", "UNTIL",
 		       "BY");
 	for (size_t i = 0; i < place->cluster->share_count; i++)
-		list_site(place, place->cluster->share[i].name, json, &first);
+		if (!only || only == &place->cluster->share[i])
+			list_site(place, &place->cluster->share[i], json, &first);
 	if (json)
 		json_close(&first, ']');
 	return EXIT_FINE;
@@ -248,21 +301,23 @@ int cmd_certificate(int argc, char **argv)
 		return EXIT_USAGE;
 	const char *verb = options.arguments > 0 ? options.argument[0] : "";
 	const bool puts_one = options.arguments >= 2 && strcmp(verb, "put") == 0;
-	const bool renews = strcmp(verb, "renew") == 0;
+	const bool renews = strcmp(verb, "renew") == 0, shows = strcmp(verb, "show") == 0;
 	if (*verb && !puts_one &&
-	    (options.arguments != 2 || (!renews && strcmp(verb, "remove") != 0)))
-		return usage_error(argv[0], "found %s, expected put, remove or renew, and a site",
-				   verb);
+	    (options.arguments != 2 || (!renews && !shows && strcmp(verb, "remove") != 0)))
+		return usage_error(
+			argv[0], "found %s, expected show, put, remove or renew, and a site", verb);
 	if (open_place(&place) < 0)
 		return EXIT_NO;
 	if (!*verb)
-		return list(&place, options.json);
+		return list(&place, NULL, options.json);
 	const struct cluster_share *share = cluster_find_share(place.cluster, options.argument[1]);
 	if (!share) {
 		log_warnx("found \"%s\", expected a [site …] of the cluster file",
 			  options.argument[1]);
 		return EXIT_NO;
 	}
+	if (shows)
+		return list(&place, share, options.json);
 	if (renews)
 		return renew(&place, share);
 	return puts_one ? put(&place, share, &options) : remove_own(&place, share);

@@ -127,6 +127,9 @@ static const struct variable variables[] = {
 static const struct verb verbs[] = {
 	{"certificate", cmd_certificate, "", "list the certificates and their expiry",
 	 .role = VERB_READ, .node = "data", .service = "certificates"},
+	{"certificate", cmd_certificate, "show SITE",
+	 "show a site's certificate, host names and next step", .role = VERB_READ, .node = "data",
+	 .service = "certificates"},
 	{"certificate", cmd_certificate, "put SITE [FILE...] [--interim]",
 	 "install your own key and certificate chain", .role = VERB_ADMIN, .node = "data",
 	 .service = "certificates", .spread = VERB_ONCE},
