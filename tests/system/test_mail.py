@@ -14,7 +14,7 @@ import pytest
 
 sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
 from outside import has_secret_key, intruder_got, put_intruder, whole_log  # noqa: E402
-from supervised import SANITIZED, TOP, wait_for  # noqa: E402
+from supervised import BINARY, SANITIZED, TOP, wait_for  # noqa: E402
 from test_https import change_cluster, of, own_pair  # noqa: E402
 from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 
@@ -132,6 +132,37 @@ def shell(s, script):
     return done.stdout
 
 
+def verb(s, *words):
+    return s.in_network(BINARY, "mail", *words, stdin=subprocess.DEVNULL,
+                        env={**os.environ, "SUPERVISOR_RUN": s.run, "SUPERVISOR_CONFIG": s.config, "SUPERVISOR_DATA": "/srv"})
+
+
+def listed(s, *words):
+    done = verb(s, *words, "--json")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+@needs_relay
+def test_the_list_has_each_queue_and_the_relays_last_response(tmp_path):
+    with data_node({"a": ["one", "spam", "full"]}) as s:
+        shell(s, "touch -d '2 hours ago' /srv/a.example/.mail/002.mail")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("curl's error", lambda: "curl: (7) Failed to connect" in listed(s, "list")[0]["response"])
+            with relay(s, tmp_path):
+                s.ctl("restart", "mail")
+                await_status(s, "1 taken, 1 refused, 1 wait")
+        s.ctl("stop", "mail")
+        first, second = listed(s, "list")
+        assert first.pop("responded").endswith("Z") and first.pop("oldest_s") >= 7200
+        assert first.pop("response") == "250 OK"  # the message that was tried before goes last
+        assert first == {"site": "a.example", "state": "on", "waiting": 1, "refused": 1, "sent": 2, "limit": 200}
+        assert listed(s, "list", "b.example") == [second] and (second["waiting"], second["response"]) == (0, "")
+        assert verb(s, "list").stdout.splitlines()[1].split()[:3] == ["a.example", "on", "1"]
+        assert "expected a site" in verb(s, "list", "c.example").stderr
+
+
 @needs_relay
 def test_no_message_holds_up_another_site(tmp_path):
     """One that the relay refused after its text was once taken for a relay that is away, for all sites and for ever."""
@@ -144,7 +175,7 @@ def test_no_message_holds_up_another_site(tmp_path):
             wait_for("the neighbour's next message", lambda: len(delivered(tmp_path)) == 3)
         assert sorted(to for to, _ in delivered(tmp_path)) == ["first", "own", "second"]
         assert [name.rpartition(".")[2] for name in shell(s, "ls /srv/a.example/.mail").split()] == ["refused", "mail", "mail", "mail"]
-        assert "the relay responded with 554" in whole_log(s, "mail")
+        assert "to spam@x.example: refused: 554 5.7.1 looks like spam" in whole_log(s, "mail")
 
 
 @needs_relay

@@ -28,12 +28,14 @@ static void its_settings(void **state)
 	assert_non_null(to);
 	post_settings(&post, to);
 	fclose(to);
-	assert_string_equal(text, "silent\nurl = \"smtp://r.example:587/s.example\"\n"
-				  "mail-from = \"<www@s.example>\"\nmail-rcpt = \"<x@y.example>\"\n"
-				  "user = \"a\\\"b\\\\c:d:\\\"e\"\nssl-reqd\n"
-				  "upload-file = \"-\"\ncrlf\nshow-error\n"
-				  "connect-timeout = 20\nmax-time = 600\n"
-				  "write-out = \"%{response_code} %{size_upload}\"\n");
+	assert_string_equal(text,
+			    "silent\nurl = \"smtp://r.example:587/s.example\"\n"
+			    "mail-from = \"<www@s.example>\"\nmail-rcpt = \"<x@y.example>\"\n"
+			    "user = \"a\\\"b\\\\c:d:\\\"e\"\nssl-reqd\n"
+			    "upload-file = \"-\"\ncrlf\nconnect-timeout = 20\nmax-time = 600\n"
+			    "dump-header = \"-\"\n"
+			    "write-out = \"\\ncurl: (%{exitcode}) %{errormsg}\\n"
+			    "%{response_code} %{size_upload}\"\n");
 }
 
 static void what_becomes_of_it(void **state)
@@ -146,8 +148,10 @@ static void relays(void **state)
 
 #define MARK "cluster/serving@nfs-a"
 
-enum posted take(const struct post *post, int message, size_t length)
+enum posted take(const struct post *post, int message, size_t length,
+		 char response[POST_RESPONSE_BYTES])
 {
+	response[0] = '\0';
 	(void)length;
 	(void)post;
 	(void)message;

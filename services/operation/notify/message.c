@@ -157,7 +157,10 @@ static bool send_mail(const struct message *message, const char *address, const 
 		node, cluster->name, cluster->name);
 	buffer_end(&text);
 	const int input = subprocess_input(text.text, text.size);
-	const bool sent = post_send(&post, input, text.size) == POSTED;
+	char response[POST_RESPONSE_BYTES];
+	const bool sent = post_send(&post, input, text.size, response) == POSTED;
+	if (!sent)
+		log_warnx("to %s: %s", post.to, response);
 	close(input);
 	return sent;
 }

@@ -5,9 +5,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "src/base/small_file.h"
+#include "src/base/utf8.h"
 
 #define HOUR_S 3600
 
@@ -17,31 +19,48 @@ static bool is_current(const struct mail_count *count, time_t now)
 	return count->start > now - HOUR_S && count->start < now + HOUR_S;
 }
 
+uint32_t count_sent(const struct mail_count *count, time_t now)
+{
+	return is_current(count, now) ? count->sent : 0;
+}
+
 uint32_t count_left(const struct mail_count *count, uint32_t limit, time_t now)
 {
-	const uint32_t sent = is_current(count, now) ? count->sent : 0;
+	const uint32_t sent = count_sent(count, now);
 
 	return sent < limit ? limit - sent : 0;
 }
 
 void count_add(struct mail_count *count, uint32_t messages, time_t now)
 {
-	if (!is_current(count, now))
-		*count = (struct mail_count){.start = now};
+	if (!is_current(count, now)) {
+		count->start = now;
+		count->sent = 0;
+	}
 	count->sent += messages;
 }
 
 void count_load(struct mail_count *count, int root, const char *site, time_t now)
 {
-	char path[PATH_MAX], text[64], *rest;
+	char path[PATH_MAX], text[128 + POST_RESPONSE_BYTES], *rest;
 	struct mail_count stored;
 
 	snprintf(path, sizeof(path), COUNT_FOLDER "/%s", site);
 	small_file_read(root, path, text, sizeof(text));
 	stored.start = (time_t)strtoll(text, &rest, 10);
-	stored.sent = (uint32_t)strtoul(rest, NULL, 10);
-	if (is_current(&stored, now) && (!is_current(count, now) || stored.sent > count->sent))
-		*count = stored;
+	stored.sent = (uint32_t)strtoul(rest, &rest, 10);
+	if (count_sent(&stored, now) > count_sent(count, now)) {
+		count->start = stored.start;
+		count->sent = stored.sent;
+	}
+	stored.responded = (time_t)strtoll(rest, &rest, 10);
+	if (stored.responded <= count->responded)
+		return;
+	count->responded = stored.responded;
+	count->refusals = (uint32_t)strtoul(rest, &rest, 10);
+	rest += strspn(rest, " ");
+	snprintf(count->response, sizeof(count->response), "%.*s", (int)strcspn(rest, "\n"), rest);
+	utf8_make_printable(count->response);
 }
 
 int count_store(const struct mail_count *count, int root, const char *site)
@@ -53,7 +72,9 @@ int count_store(const struct mail_count *count, int root, const char *site)
 	if (fd < 0)
 		return -1;
 	/* Of one length, so that it is overwritten in place, also on a full disk. */
-	const bool good = dprintf(fd, "%20lld %10u\n", (long long)count->start, count->sent) > 0 &&
+	const bool good = dprintf(fd, "%20lld %10u\n%20lld %10u %*s\n", (long long)count->start,
+				  count->sent, (long long)count->responded, count->refusals,
+				  POST_RESPONSE_BYTES, count->response) > 0 &&
 			  fdatasync(fd) == 0;
 	close(fd);
 	return good ? 0 : -1;

@@ -1,7 +1,9 @@
 /*
- * How many messages a site has sent in its present hour. The count is stored where no site can
- * reach it, so that it survives a restart and a takeover: DIR/.mail-counts/SITE holds the start of
- * the hour in seconds since 1970, and the number.
+ * What is known of a site's mail. It is stored where no site can reach it, so that it survives a
+ * restart and a takeover. DIR/.mail-counts/SITE has two lines, with times in seconds since 1970:
+ *
+ *   START SENT               the site's present hour
+ *   TIME REFUSALS RESPONSE   the relay's last response; earlier releases ignore this line
  */
 #ifndef SUPERVISOR_SERVICES_MAIL_COUNT_H
 #define SUPERVISOR_SERVICES_MAIL_COUNT_H
@@ -9,18 +11,25 @@
 #include <stdint.h>
 #include <time.h>
 
+#include "services/sites/mail/post.h"
+
 #define COUNT_FOLDER ".mail-counts"
 
 struct mail_count {
 	time_t start; /* of the hour: when its first message was sent */
 	uint32_t sent;
+	time_t responded;  /* 0: never */
+	uint32_t refusals; /* in a row */
+	char response[POST_RESPONSE_BYTES];
 };
 
+/* In the present hour. */
+uint32_t count_sent(const struct mail_count *count, time_t now);
 /* How many more messages the limit allows now. */
 uint32_t count_left(const struct mail_count *count, uint32_t limit, time_t now);
 void count_add(struct mail_count *count, uint32_t messages, time_t now);
 
-/* Takes the stored count if it is ahead of this one. `root`: the open DIR. */
+/* Takes each stored line that is ahead of `count`. `root`: the open DIR. */
 void count_load(struct mail_count *count, int root, const char *site, time_t now);
 /* 0, or -1 with errno. */
 int count_store(const struct mail_count *count, int root, const char *site);

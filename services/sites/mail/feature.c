@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "services/sites/mail/relay.h"
+#include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
@@ -101,6 +102,13 @@ static const struct variable variables[] = {
 	{0},
 };
 
+static const struct verb verbs[] = {
+	{"mail", cmd_mail, "list [SITE]",
+	 "show each site's mail queue and the relay's last response", .role = VERB_READ,
+	 .node = "data", .service = "share-dirs"},
+	{0},
+};
+
 static const struct worker workers[] = {
 	{"mail", mail_worker},
 	{0},
@@ -113,5 +121,6 @@ const struct feature mail_feature = {
 	.resolve = resolve,
 	.check_node = check_node,
 	.variables = variables,
+	.verbs = verbs,
 	.workers = workers,
 };

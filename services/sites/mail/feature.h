@@ -38,5 +38,6 @@ static inline struct mail_secrets *mail_secrets(const struct key_values *secrets
 }
 
 int mail_worker(int argc, char **argv);
+int cmd_mail(int argc, char **argv);
 
 #endif

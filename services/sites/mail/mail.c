@@ -80,11 +80,7 @@ static int open_queue(const struct mailer *mailer, const struct site *site, stru
 {
 	if (!serving_is(site->config->address->name, NULL))
 		return -1;
-	const int top = served_open(mailer->root, site->config->name, O_DIRECTORY);
-	if (top < 0)
-		return -1;
-	const int folder = served_open(top, QUEUE_FOLDER, O_DIRECTORY);
-	close(top);
+	const int folder = folder_open(mailer->root, site->config->name);
 	if (folder < 0 || fstat(folder, st) == 0)
 		return folder;
 	close(folder);
@@ -175,8 +171,14 @@ static void count_turn(struct mailer *mailer, struct site *site)
 	mailer->taken += report->taken;
 	mailer->refused += report->refused;
 	site->deferred += report->deferred;
-	if (report->taken + report->refused > 0) {
+	if (report->taken + report->refused > 0)
 		count_add(&site->count, report->taken + report->refused, time(NULL));
+	if (report->response[0]) {
+		site->count.responded = time(NULL);
+		snprintf(site->count.response, POST_RESPONSE_BYTES, "%.*s", POST_RESPONSE_BYTES - 1,
+			 report->response);
+	}
+	if (report->refused > 0 || report->response[0]) {
 		site->count_lost = count_store(&site->count, mailer->root, config->name) < 0;
 		if (site->count_lost)
 			log_warn("write " COUNT_FOLDER "/%s", config->name);

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/process/landlock.h"
 
@@ -42,8 +42,10 @@ void post_settings(const struct post *post, FILE *to)
 	}
 	/* A password goes to nobody who cannot prove his name. */
 	fputs(post->relay->user ? "ssl-reqd\n" : "ssl\n", to);
-	fputs("upload-file = \"-\"\ncrlf\nshow-error\nconnect-timeout = 20\n"
-	      "max-time = 600\nwrite-out = \"%{response_code} %{size_upload}\"\n",
+	fputs("upload-file = \"-\"\ncrlf\nconnect-timeout = 20\nmax-time = 600\n"
+	      "dump-header = \"-\"\n" /* the relay's responses */
+	      "write-out = \"\\ncurl: (%{exitcode}) %{errormsg}\\n"
+	      "%{response_code} %{size_upload}\"\n",
 	      to);
 }
 
@@ -61,6 +63,44 @@ enum posted post_result(int exit_code, int response, bool text_sent)
 	    response == 530)
 		return POST_NO_RELAY;
 	return response >= 500 ? POST_REFUSED : POST_LATER;
+}
+
+/* Each line of a response begins with its code, and all but the last have a hyphen behind it. */
+static void find_response(char *lines, long code, char response[POST_RESPONSE_BYTES])
+{
+	bool continued = false, found = false;
+
+	response[0] = '\0';
+	for (char *line, *rest; (line = strsep(&lines, "\r\n"));) {
+		if (code > 0 && strtol(line, &rest, 10) == code && rest == line + 3) {
+			const size_t used = continued ? strlen(response) : 0;
+			found = true;
+			continued = *rest == '-';
+			if (continued)
+				*rest = ' ';
+			snprintf(response + used, POST_RESPONSE_BYTES - used, "%s",
+				 used > 0 ? rest : line);
+		} else if (!found && strncmp(line, "curl: ", strlen("curl: ")) == 0) {
+			snprintf(response, POST_RESPONSE_BYTES, "%s", line);
+		}
+	}
+	for (char *at = response; *at; at++)
+		if (*at < ' ' || *at > '~')
+			*at = '?';
+}
+
+enum posted post_parse(int exit_code, char *output, char response[POST_RESPONSE_BYTES])
+{
+	char *figures = strrchr(output, '\n'), *size = NULL;
+	const long code = figures ? strtol(figures, &size, 10) : 0;
+	const bool text_sent = size && strtol(size, NULL, 10) > 0;
+
+	if (figures)
+		*figures = '\0';
+	find_response(output, exit_code == 0 || code >= 400 ? code : 0, response);
+	if (!response[0])
+		snprintf(response, POST_RESPONSE_BYTES, "curl: exit code %d", exit_code);
+	return post_result(exit_code, (int)code, text_sent);
 }
 
 size_t post_clean(char *text, size_t length, bool *after_cr)
@@ -148,30 +188,26 @@ static bool feed(int message, size_t length, int to)
 	return true;
 }
 
-static enum posted await_curl(pid_t pid, int output)
+static enum posted await_curl(pid_t pid, int output, char response[POST_RESPONSE_BYTES])
 {
-	char text[64], *size;
-	int status = 0;
-	const ssize_t n = read(output, text, sizeof(text) - 1);
+	static char text[65536 + 1]; /* what a pipe holds */
+	const int exit_code = subprocess_wait(pid);
+	const ssize_t n = small_file_fill(output, text, sizeof(text) - 1);
 
 	text[n > 0 ? n : 0] = '\0';
-	if (waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
-		return POST_NO_RELAY;
-	const long response = strtol(text, &size, 10);
-	const enum posted result =
-		post_result(WEXITSTATUS(status), (int)response, strtol(size, NULL, 10) > 0);
-	if (result != POSTED && response >= 400)
-		log_warnx("the relay responded with %ld", response);
-	return result;
+	return post_parse(exit_code, text, response);
 }
 
-enum posted post_send(const struct post *post, int message, size_t length)
+enum posted post_send(const struct post *post, int message, size_t length,
+		      char response[POST_RESPONSE_BYTES])
 {
 	const int settings = open_settings(post);
 	int text[2], output[2];
 	pid_t pid = -1;
 
+	/* Nobody reads curl's output while it is fed, so it must not wait for that. */
 	if (settings < 0 || pipe2(text, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ||
+	    fcntl(output[1], F_SETFL, O_NONBLOCK) < 0 ||
 	    (pid = start_curl(text[0], settings, output[1])) < 0)
 		fatal("%s: start " CURL, post->site);
 	close(settings);
@@ -181,7 +217,7 @@ enum posted post_send(const struct post *post, int message, size_t length)
 	if (!whole)
 		kill(pid, SIGKILL);
 	close(text[1]);
-	const enum posted result = await_curl(pid, output[0]);
+	const enum posted result = await_curl(pid, output[0], response);
 	close(output[0]);
 	return whole ? result : POST_LATER;
 }

@@ -8,7 +8,8 @@
 #include "src/config/cluster.h"
 
 /* Names a file with the authorities that curl trusts, if the service file sets it. */
-#define POST_CA_VARIABLE "CURL_CA_BUNDLE"
+#define POST_CA_VARIABLE    "CURL_CA_BUNDLE"
+#define POST_RESPONSE_BYTES 240
 
 enum posted {
 	POSTED,
@@ -29,13 +30,19 @@ void post_settings(const struct post *post, FILE *to);
 /* What became of it, by curl's exit code and the relay's last response. */
 enum posted post_result(int exit_code, int response, bool text_sent);
 /*
+ * The same from all that curl has printed, which is overwritten. `response` becomes the relay's last
+ * response, or else curl's error, as one line of printable ASCII.
+ */
+enum posted post_parse(int exit_code, char *output, char response[POST_RESPONSE_BYTES]);
+/*
  * Turns CR and CR LF into LF and drops NUL, in place; returns the new length. Some relays take a
  * dot between those for the end of the text, and would run what follows as commands of our session.
  * *after_cr is false at the start of a message.
  */
 size_t post_clean(char *text, size_t length, bool *after_cr);
-/* Sends `length` bytes from the offset of `message`. SIGPIPE must be ignored. Failures are logged;
- * exits if no process can be made. */
-enum posted post_send(const struct post *post, int message, size_t length);
+/* Sends `length` bytes from the offset of `message`. SIGPIPE must be ignored. Exits if no process
+ * can be made. */
+enum posted post_send(const struct post *post, int message, size_t length,
+		      char response[POST_RESPONSE_BYTES]);
 
 #endif

@@ -1,6 +1,5 @@
 #include "services/sites/mail/queue.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -21,39 +20,19 @@
 #include "src/site/serving.h"
 #include "src/syntax/mail.h"
 
-#define WAITING		".mail"
-#define TRIED		".try-"
-#define REFUSED		".refused"
-#define STEM_MAX	200 /* leaves room for each of these endings */
 #define TURN_MESSAGES	20
 #define TURN_MS		10000 /* no further message is begun after that */
 #define KEPT_S		(3L * 24 * 3600)
 #define MESSAGE_MIB_MAX 64
 
-struct message {
-	char name[NAME_MAX + 1];
-	int stem;	   /* bytes of NAME */
-	uint64_t tried_ms; /* 0: new */
-};
-
 /* The first of the messages that are due, in order. */
 struct batch {
-	struct message message[TURN_MESSAGES];
+	const struct turn *turn;
+	uint64_t now_ms;
+	struct queue_entry message[TURN_MESSAGES];
 	size_t count, due;
+	uint32_t waiting;
 };
-
-static bool parse_name(const char *name, struct message *message)
-{
-	const char *end = strrchr(name, '.');
-
-	if (!end || end == name || strcmp(end, WAITING) != 0)
-		return false;
-	const char *tried = strstr(name, TRIED);
-	message->stem = (int)((tried ? tried : end) - name);
-	message->tried_ms = tried ? strtoull(tried + strlen(TRIED), NULL, 10) : 0;
-	snprintf(message->name, sizeof(message->name), "%s", name);
-	return message->stem <= STEM_MAX;
-}
 
 static bool is_due(const struct turn *turn, uint64_t tried_ms, uint64_t now_ms)
 {
@@ -64,14 +43,13 @@ static bool is_due(const struct turn *turn, uint64_t tried_ms, uint64_t now_ms)
 	return tried_ms == 0 || (turn->retries && (before_start || apart_ms >= QUEUE_RETRY_MS));
 }
 
-/* mail() begins a name with the time. */
-static bool goes_before(const struct message *a, const struct message *b)
+static bool goes_before(const struct queue_entry *a, const struct queue_entry *b)
 {
 	return a->tried_ms != b->tried_ms ? a->tried_ms < b->tried_ms
 					  : strcmp(a->name, b->name) < 0;
 }
 
-static void insert(struct batch *batch, const struct message *message)
+static void insert(struct batch *batch, const struct queue_entry *message)
 {
 	size_t at = batch->count;
 
@@ -85,34 +63,13 @@ static void insert(struct batch *batch, const struct message *message)
 		batch->message[at] = *message;
 }
 
-static void scan(const struct turn *turn, DIR *folder, struct batch *batch,
-		 struct turn_report *report)
+static void add_to_batch(void *owner, const struct queue_entry *entry)
 {
-	const uint64_t now_ms = clock_now_ms(CLOCK_REALTIME);
-	struct message message;
-	size_t files = 0;
+	struct batch *batch = owner;
 
-	for (const struct dirent *entry; !report->overfull && (entry = readdir(folder));) {
-		report->overfull = ++files > QUEUE_FILES_MAX;
-		if ((entry->d_type != DT_REG && entry->d_type != DT_UNKNOWN) ||
-		    !parse_name(entry->d_name, &message))
-			continue;
-		report->waiting++;
-		if (is_due(turn, message.tried_ms, now_ms))
-			insert(batch, &message);
-	}
-}
-
-/* Returns the offset of the text, where the file is left; -1 if there is no address. */
-static off_t read_recipient(int fd, char to[MAIL_ADDRESS_BYTES])
-{
-	const ssize_t n = pread(fd, to, MAIL_ADDRESS_BYTES, 0);
-	char *end = n > 0 ? memchr(to, '\n', (size_t)n) : NULL;
-
-	if (!end)
-		return -1;
-	*end = '\0';
-	return mail_address_is_good(to) ? lseek(fd, end + 1 - to, SEEK_SET) : -1;
+	batch->waiting += !entry->refused;
+	if (!entry->refused && is_due(batch->turn, entry->tried_ms, batch->now_ms))
+		insert(batch, entry);
 }
 
 static enum posted send_file(const struct turn *turn, int fd, struct turn_report *report)
@@ -127,10 +84,8 @@ static enum posted send_file(const struct turn *turn, int fd, struct turn_report
 				  to};
 	struct stat st;
 
-	/* A second link could be to a file that the site itself may not read. */
-	const bool plain = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
-	const off_t text = plain ? read_recipient(fd, to) : -1;
-	if (text < 0 || text >= st.st_size) {
+	const off_t length = folder_read_recipient(fd, to, &st);
+	if (length < 0) {
 		log_warnx("%s: refused: expected a file with an address in its first line, then a "
 			  "message",
 			  site);
@@ -140,10 +95,10 @@ static enum posted send_file(const struct turn *turn, int fd, struct turn_report
 		log_warnx("%s: to %s: refused: larger than %d MiB", site, to, MESSAGE_MIB_MAX);
 		return POST_REFUSED;
 	}
-	const enum posted result = post_send(&post, fd, (size_t)(st.st_size - text));
+	const enum posted result = post_send(&post, fd, (size_t)length, report->response);
 	report->no_relay = result == POST_NO_RELAY;
 	report->responded |= !report->no_relay;
-	log_info("%s: to %s: %s", site, to, outcome[result]);
+	log_info("%s: to %s: %s: %s", site, to, outcome[result], report->response);
 	if (result == POSTED || result == POST_REFUSED || st.st_mtime > time(NULL) - KEPT_S)
 		return result;
 	log_warnx("%s: to %s: given up after three days", site, to);
@@ -154,14 +109,14 @@ static enum posted send_file(const struct turn *turn, int fd, struct turn_report
  * The attempt is noted in the name first. So a message that breaks the relay off goes behind the
  * others, and one that could not be removed afterwards is not sent again and again.
  */
-static void attempt(const struct turn *turn, int folder, const struct message *message,
+static void attempt(const struct turn *turn, int folder, const struct queue_entry *message,
 		    struct turn_report *report)
 {
 	char tried[NAME_MAX + 1], refused[NAME_MAX + 1];
 
-	snprintf(tried, sizeof(tried), "%.*s" TRIED "%llu" WAITING, message->stem, message->name,
-		 (unsigned long long)clock_now_ms(CLOCK_REALTIME));
-	snprintf(refused, sizeof(refused), "%.*s" REFUSED, message->stem, message->name);
+	snprintf(tried, sizeof(tried), "%.*s" QUEUE_TRIED "%llu" QUEUE_WAITING, message->id_bytes,
+		 message->name, (unsigned long long)clock_now_ms(CLOCK_REALTIME));
+	snprintf(refused, sizeof(refused), "%.*s" QUEUE_REFUSED, message->id_bytes, message->name);
 	if (renameat(folder, message->name, folder, tried) < 0) {
 		report->failed = errno != ENOENT;
 		if (report->failed)
@@ -195,22 +150,19 @@ static bool may_go_on(const struct turn *turn, const struct turn_report *report)
 
 struct turn_report queue_run(const struct turn *turn, int folder)
 {
-	struct turn_report report = {0};
-	struct batch batch = {0};
-	DIR *dir = fdopendir(folder);
+	struct batch batch = {.turn = turn, .now_ms = clock_now_ms(CLOCK_REALTIME)};
+	const long files = folder_walk(folder, add_to_batch, &batch);
+	struct turn_report report = {.waiting = batch.waiting, .overfull = files > QUEUE_FILES_MAX};
 	size_t done = 0;
 
-	if (!dir) {
+	if (files < 0) {
 		log_warn("%s: read " QUEUE_FOLDER, turn->site->name);
-		close(folder);
 		return (struct turn_report){.failed = true};
 	}
-	scan(turn, dir, &batch, &report);
 	const uint64_t end_ms = loop_now_ms() + TURN_MS;
 	while (done < batch.count && done < turn->attempts && loop_now_ms() < end_ms &&
 	       may_go_on(turn, &report))
 		attempt(turn, folder, &batch.message[done++], &report);
 	report.more = done < batch.due;
-	closedir(dir);
 	return report;
 }

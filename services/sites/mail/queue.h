@@ -1,23 +1,15 @@
-/*
- * The queue of one site: the folder .mail in its directory. The site controls all of it.
- *
- *   NAME.mail          a new message: the recipient in the first line, then the text
- *   NAME.try-MS.mail   last tried at that time, in milliseconds since 1970
- *   NAME.refused       refused for good, given up, or no message
- *
- * Anything else is ignored, and so is all that is no regular file.
- */
+/* Gives the messages of one site's queue (folder.h) to the relay. */
 #ifndef SUPERVISOR_SERVICES_MAIL_QUEUE_H
 #define SUPERVISOR_SERVICES_MAIL_QUEUE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "services/sites/mail/folder.h"
+#include "services/sites/mail/post.h"
 #include "src/site/site.h"
 
-#define QUEUE_FOLDER	".mail"
-#define QUEUE_RETRY_MS	(5 * 60 * 1000ULL) /* between two attempts for one message */
-#define QUEUE_FILES_MAX 100000		   /* the rest of a folder is not looked at */
+#define QUEUE_RETRY_MS (5 * 60 * 1000ULL) /* between two attempts for one message */
 
 /* A short spell of work for one site, after which it is another site's turn. */
 struct turn {
@@ -37,9 +29,10 @@ struct turn_report {
 	bool no_relay;	/* the last attempt ended so */
 	bool overfull;	/* more than QUEUE_FILES_MAX files */
 	bool failed;	/* the folder cannot be read or changed; the log says why */
+	char response[POST_RESPONSE_BYTES]; /* to the last attempt; "": there was none */
 };
 
-/* Sends new messages first, oldest first, then those that are due again. Closes `folder`. */
+/* Sends new messages first, oldest first, then those that are due again. */
 struct turn_report queue_run(const struct turn *turn, int folder);
 
 #endif
