@@ -25,7 +25,10 @@ LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wformat=2 -Wvla -Werror
 # The last of those that fit counts, and the libraries may lie below the sources.
-COMMON := -std=gnu11 -D_GNU_SOURCE -I. -MMD -MP -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build
+COMMON := -std=gnu11 -D_GNU_SOURCE -I. -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build
+
+# -MT: ccache may shorten the path after -o, and make would not know that target.
+DEPEND = -MMD -MP -MT $@
 
 # Where the kernel randomizes addresses with 32 bits instead of 28, it puts about every seventh
 # position-independent program where the sanitizers of gcc 12 and clang 14 have their heap.
@@ -145,15 +148,15 @@ $(FUZZ): $(OUT)/%: $(OUT)/tests/fuzz/%.o $(filter %.o,$(FUZZ_MAIN)) $(OUT)/libsu
 
 $(OUT)/generated/%.o: $(BUILD)/%.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@$(CC) $(CFLAGS) -c -o $@ $<
+	@$(CC) $(CFLAGS) $(DEPEND) -c -o $@ $<
 
 $(OUT)/tests/%.o: tests/%.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@$(CC) $(CFLAGS) -Wno-missing-prototypes -c -o $@ $<
+	@$(CC) $(CFLAGS) $(DEPEND) -Wno-missing-prototypes -c -o $@ $<
 
 $(OUT)/%.o: %.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@$(CC) $(CFLAGS) -c -o $@ $<
+	@$(CC) $(CFLAGS) $(DEPEND) -c -o $@ $<
 
 # $(call replace,FILE): puts FILE.new in FILE's place unless it is the same.
 replace = @if cmp -s $(1).new $(1); then rm $(1).new; else mv $(1).new $(1); fi
