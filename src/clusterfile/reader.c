@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "src/base/x25519.h"
+#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/parse.h"
 #include "src/clusterfile/variables.h"
 #include "src/clusterfile/warnings.h"
@@ -173,4 +174,9 @@ static bool is_site(const struct cluster *cluster, const char *name)
 }
 
 const struct cluster_reader cluster_reader = {
-	.load = load, .variable = variable_read, .is_site = is_site, .check = check_cluster};
+	.load = load,
+	.variable = variable_read,
+	.is_site = is_site,
+	.check_overrides = overrides_check,
+	.check = check_cluster,
+};

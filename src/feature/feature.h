@@ -11,10 +11,11 @@
 struct cluster;
 struct cluster_node;
 struct config_report;
-struct key;	 /* src/syntax/keys.h */
-struct parser;	 /* src/clusterfile/sections.h */
-struct variable; /* src/clusterfile/variables.h */
-struct verb;	 /* src/cli/verbs.h */
+struct key;	      /* src/syntax/keys.h */
+struct override_rule; /* src/clusterfile/overrides.h */
+struct parser;	      /* src/clusterfile/sections.h */
+struct variable;      /* src/clusterfile/variables.h */
+struct verb;	      /* src/cli/verbs.h */
 
 /* Where a feature can have keys. */
 enum key_scope {
@@ -67,6 +68,7 @@ struct feature {
 				     bool force);
 	/* For `apply`, before it asks for confirmation: logs what the operator should know. */
 	void (*warn_of_change)(const struct cluster *old, const struct cluster *new);
+	const struct override_rule *override_rules; /* what its keys need of overridden files */
 	const struct variable *variables;
 	const struct verb *verbs;
 	const struct worker *workers; /* `start = @NAME` in a service file */

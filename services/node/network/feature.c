@@ -8,6 +8,7 @@
 
 #include "services/node/network/lockout.h"
 #include "services/node/ssh/feature.h"
+#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
@@ -385,11 +386,17 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static const struct override_rule override_rules[] = {
+	{"private-networks", {"network/firewall.nft.in:%{firewall.private"}, NULL},
+	{0},
+};
+
 const struct feature network_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct network_settings), &defaults},
 	.keys[KEYS_MEMBER] = {member_keys, 0, NULL},
 	.resolve = resolve,
 	.refuse_change = network_lockout,
+	.override_rules = override_rules,
 	.variables = variables,
 	.workers = workers,
 };

@@ -146,6 +146,7 @@ const struct feature lighttpd_feature = {
 	.resolve = resolve,
 	.warn = warn,
 	.lacks = lacks,
+	.override_rules = web_override_rules,
 	.variables = web_variables,
 	.workers = workers,
 };

@@ -2,6 +2,7 @@
 #ifndef SUPERVISOR_SERVICES_LIGHTTPD_FEATURE_H
 #define SUPERVISOR_SERVICES_LIGHTTPD_FEATURE_H
 
+#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/variables.h"
 #include "src/site/site.h"
 #include "src/syntax/keys.h"
@@ -68,6 +69,7 @@ bool web_php_sources(struct arena *arena, const struct cluster *cluster, struct 
 const char *web_header_instead(const char *name, size_t length);
 
 extern const struct key web_top_keys[], web_site_keys[];
+extern const struct override_rule web_override_rules[];
 extern const struct variable web_variables[];
 
 int one_address_worker(int argc, char **argv);

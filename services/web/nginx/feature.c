@@ -11,6 +11,7 @@
 #include "services/web/page-cache/feature.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
+#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
@@ -75,8 +76,20 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static bool has_nginx(const struct cluster *cluster)
+{
+	return web_settings(cluster)->front;
+}
+
+static const struct override_rule override_rules[] = {
+	{"client-connections", {"nginx/nginx.conf.in:client-connections}"}, NULL},
+	{"proxy-protocol-from", {"nginx/nginx.conf.in:proxy_protocol"}, has_nginx},
+	{0},
+};
+
 const struct feature nginx_feature = {
 	.resolve = resolve,
+	.override_rules = override_rules,
 	.variables = nginx_variables,
 	.workers = workers,
 };
