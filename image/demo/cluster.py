@@ -47,6 +47,7 @@ DATA_PROCESSORS = int(os.environ.get("DEMO_DATA_PROCESSORS", "1"))
 RESTIC = ["restic"] if os.environ.get("DEMO_RESTIC") == "yes" else []  # in a data image that has MariaDB
 SPARE = "web2"  # with --cold-spare
 DATABASE = "database = yes"  # of a share
+NAMES_DATA_NODE = "idle-stop = never  # only such a site has .served-by, which the sample page shows"
 VOTERS = ("data1", "data2", "php1", "php2", "web1")
 OLD_PHP_SITE = "b.example"  # runs the oldest PHP, and all other sites the newest
 SITE_IN_IMAGE = "/usr/share/supervisor/site"
@@ -208,6 +209,9 @@ class Cluster:
             line = f"php-version = {php.versions()[0].number}"
             self.shares = [dataclasses.replace(share, lines=(*share.lines, line)) if share.name == OLD_PHP_SITE and share != self.app_share else share
                            for share in self.shares]
+        if not self.plain and self._keeps_samples_running():
+            self.shares = [dataclasses.replace(share, lines=(*share.lines, NAMES_DATA_NODE)) if os.path.dirname(share.folder) == SITE else share
+                           for share in self.shares]
         if self.database:
             self.shares = [dataclasses.replace(share, lines=tuple(dict.fromkeys((*share.lines, DATABASE)))) for share in self.shares]
         app_mib = application.size_mib(self.app_share.folder) if self.app else 0
@@ -233,6 +237,11 @@ class Cluster:
         """A cluster that was made without the key keeps its file, and its sites keep their version."""
         earlier = self._earlier_file()
         return earlier is None or "php-version" in earlier
+
+    def _keeps_samples_running(self):
+        """A cluster that was made without the line keeps its file."""
+        earlier = self._earlier_file()
+        return earlier is None or NAMES_DATA_NODE in earlier
 
     def _make_disks(self, app_mib):
         """Sparse files. A large application gets larger ones: it is to have room to grow."""

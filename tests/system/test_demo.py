@@ -24,6 +24,7 @@ DEMO = TOP / "image/demo/demo.py"
 NODES = ("data1", "data2", "php1", "php2", "web1", "web2")
 sys.path.insert(0, str(TOP / "image/demo"))
 
+import cluster as recipe  # pylint: disable=wrong-import-position
 import demo as command  # pylint: disable=wrong-import-position
 import machine as machines  # pylint: disable=wrong-import-position
 from state import Process, State, start_time  # pylint: disable=wrong-import-position
@@ -601,6 +602,23 @@ def test_config_disk_holds_the_node_and_the_cluster(up):
     assert cluster.count("[node ") == 6 and cluster.count("\nkey = ") == 6
     assert (up.state / "disks/php1-config.raw").stat().st_mode & 0o077 == 0
     assert (up.state / "disks/php1-config.raw").stat().st_size % 512 == 0
+
+
+def test_the_sample_sites_of_a_new_demo_never_rest_and_a_stored_demo_keeps_its_file(demo, tmp_path):
+    """A site that can rest has no .served-by, so the page did not name its data node."""
+    (tmp_path / "images/web/image.json").touch()
+    state = State(str(demo.state))
+    state.make()
+
+    def prepared():
+        recipe.Cluster(state, str(BUILD), None, str(tmp_path / "images")).prepare(print)
+        return (demo.state / "cluster/cluster.conf").read_text()
+
+    new = prepared()
+    assert new.count("\nidle-stop = never") == 2 and "\nidle-stop = 15m" in new and prepared() == new
+    stored = new.replace(recipe.NAMES_DATA_NODE + "\n", "")
+    (demo.state / "cluster/cluster.conf").write_text(stored)
+    assert prepared() == stored != new
 
 
 def test_the_program_accepts_the_demos_cluster(up, tmp_path):
