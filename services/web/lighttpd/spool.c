@@ -10,11 +10,9 @@
  * Content-Length, and passes all guards again. A page never sees a body that was cut off.
  */
 #include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
-#include <signal.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,9 +27,8 @@
 #include "src/base/random.h"
 #include "src/base/socket.h"
 #include "src/syntax/values.h"
-#include "src/worker/worker.h"
+#include "src/worker/clients.h"
 
-#define LISTENER      3
 #define PORTION_BYTES (1024 * 1024) /* served.lua counts that against `requests` */
 #define TOKEN_BYTES   16
 #define OWN_ADDRESS   "127.0.0.77" /* lighttpd.conf.in believes its X-Forwarded-For */
@@ -163,14 +160,16 @@ static void exchange(struct spool *spool, int client, int server, int file)
 }
 
 /* In a process of its own, whose end closes all descriptors. */
-static void serve(struct spool *spool, int client)
+static int serve(void *owner, int client, size_t others)
 {
+	struct spool *spool = owner;
 	FILE *in = fdopen(client, "r");
 	int file = -1, server = -1;
 	char text[128];
 
+	(void)others;
 	if (!in || !request_read_head(&spool->request, in))
-		return;
+		return 0;
 	snprintf(spool->root, sizeof(spool->root), "%s/%s", spool->sites, spool->request.site);
 	int status = receive(spool);
 	if (status == 200 && ((spool->token[0] && (file = open_stored(spool)) < 0) ||
@@ -188,6 +187,7 @@ static void serve(struct spool *spool, int client)
 	snprintf(text, sizeof(text), "name=%s", spool->token);
 	if (spool->token[0])
 		ask_php(spool, text, 0);
+	return 0;
 }
 
 int spool_worker(int argc, char **argv)
@@ -207,22 +207,5 @@ int spool_worker(int argc, char **argv)
 						.sin_port = htons((uint16_t)port),
 						.sin_addr = {inet_addr(argv[3])}};
 	spool.php_addresses = argv + 4;
-	signal(SIGCHLD, SIG_IGN);
-	for (;;) {
-		const int client = accept4(LISTENER, NULL, NULL, SOCK_CLOEXEC);
-		if (client < 0 && errno != EINTR && errno != ECONNABORTED) {
-			log_warn("accept");
-			return 1;
-		}
-		if (client < 0)
-			continue;
-		const pid_t pid = fork();
-		if (pid == 0) {
-			serve(&spool, client);
-			_exit(0);
-		}
-		if (pid < 0)
-			log_warn("fork");
-		close(client);
-	}
+	clients_serve(serve, &spool);
 }
