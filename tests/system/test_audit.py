@@ -20,9 +20,10 @@ deny-write-execute = yes
 umask = 077
 """
 
-# Tenths. Those above 23 mount something, but for virtual machines and the agent, the host's hand in the machine (docs/concepts/security.md).
+# Tenths. Those above 23 mount something, but for virtual machines, wake, and the agent, the host's hand in the machine.
 MOST = {"log": 10, "gossip": 10, "address": 21, "dlm": 21, "drbd": 22, "fence": 22, "hear-changes": 23, "dlm-cluster": 24, "ocfs2-check": 22,
-        "nfs-clients": 31, "ocfs2": 28, "nfsd": 36, "cachefiles": 34, "netns": 38, "share": 40, "https-store": 40, "ssh-store": 40, "agent": 44,
+        "nfs-clients": 31, "ocfs2": 28, "nfsd": 36, "cachefiles": 34, "netns": 38, "share": 40, "share-root": 40, "wake": 24,
+        "https-store": 40, "ssh-store": 40, "agent": 44,
         "vm": 25, "spare-web": 25, "backup": 36}  # backup confines its programs further
 
 
@@ -100,6 +101,9 @@ def test_wrong_use_and_wrong_files(two, tmp_path):
 
 def test_the_shipped_ones_of_a_node(directory):  # noqa: F811
     """Without --profile, those of the node's role. Who talks to strangers may do little."""
+    alone = {**audit(f"--config={directory}", "--node=web1"), **audit(f"--config={directory}", "--node=data1")}  # without nginx
+    with open(directory / "cluster.conf", "a", encoding="utf-8") as file:
+        file.write("[site c.example]\naddress = nfs-a\nuser = 1003\nidle-stop = 15m\npage-cache = 1m\nhtaccess = yes\ncron = @daily php a.php\n")
     found = audit(f"--config={directory}")
     assert "php-cgi@a.example" in found and "lighttpd" not in found
     found.update(audit(f"--config={directory}", "--node=web1"))
@@ -107,8 +111,8 @@ def test_the_shipped_ones_of_a_node(directory):  # noqa: F811
     (directory / "profiles").mkdir()
     (directory / "profiles/machines.profile").write_text("services = log gossip vm@db spare-web@web2\n")
     found.update(audit(f"--config={directory}", "--profile=machines"))
-    assert "vm@db" in found and "spare-web@web2" in found
+    assert {"vm@db", "spare-web@web2", "wake", "nginx", "page-cache", "apache@c.example", "access-log-store"} <= set(found)
     assert len(found) > 30
-    for name, judged in found.items():
+    for name, judged in [*found.items(), *alone.items()]:
         most = MOST.get(name.split("@")[0], 20)
         assert judged["exposure_tenths"] <= most, judged
