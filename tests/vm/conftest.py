@@ -39,8 +39,7 @@ renewals = []  # the tests after which a cluster was replaced
 def cluster():
     directory = os.path.join(nodes.BUILD, "vm-test")
     made = nodes.Cluster(directory)
-    timers = nodes.SHIPPED_TIMERS if "SOAK" in os.environ else nodes.longer_timers(lease_s=2, hold_s=15)
-    made.environment = {**timers, "DEMO_PROGRAMS": "/usr/sbin/mke2fs"}  # of b.example: test_3_sandbox.py
+    made.environment = {**nodes.SHIPPED_TIMERS, "DEMO_PROGRAMS": "/usr/sbin/mke2fs"}  # of b.example: test_3_sandbox.py
     made.reset()
     os.makedirs(directory, exist_ok=True)
     made.make_site()

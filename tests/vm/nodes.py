@@ -104,7 +104,7 @@ def qmp_events(machines, name):
 
 
 @contextlib.contextmanager
-def own_machines(name, timers=None, plain=True):
+def own_machines(name, timers=None, plain=False):
     """Six machines for one test alone; what they said last is printed if it fails."""
     cluster = Cluster(os.path.join(BUILD, f"vm-test-{name}"), plain)
     cluster.environment = timers or SHIPPED_TIMERS
@@ -120,8 +120,8 @@ def own_machines(name, timers=None, plain=True):
 
 
 class Cluster:
-    def __init__(self, directory, plain=True):
-        """Most tests look into one part of the cluster, and have `demo --plain`."""
+    def __init__(self, directory, plain=False):
+        """With the settings of `cluster create`. `plain` is for old disks, for tests of storage alone, and for test_plain.py."""
         self.directory, self.plain = directory, plain
         self.state = state.State(os.path.join(directory, "state"))
         self.site = os.path.join(directory, "site")
@@ -167,6 +167,13 @@ class Cluster:
                 secure.bind(("127.0.0.1", probe.getsockname()[1] + recipe.HTTPS_ABOVE))
                 ssh.bind(("127.0.0.1", probe.getsockname()[1] + recipe.SSH_ABOVE))
                 self.port = probe.getsockname()[1]
+
+    def inside(self, address):
+        """An address of NODES or SHARES, as the nodes use it among themselves."""
+        return address if self.plain else address.replace(recipe.NETWORK, recipe.production.NETWORK)
+
+    def php_port(self, php, share="a.example"):
+        return f"{self.inside(NODES[php])}:{PORTS[share]}"
 
     def kind(self):
         return ["--plain"] * self.plain
@@ -389,8 +396,7 @@ class Cluster:
 
     def fcgi(self, php, page, share="a.example", via="web1", timeout=DEADLINE_S, **query):
         """A page made by a chosen PHP machine, asked from inside a web machine."""
-        address = NODES[php] if self.plain else NODES[php].replace(recipe.NETWORK, recipe.production.NETWORK)
-        out = self.do(via, "fcgi", f"{address}:{PORTS[share]}", f"/srv/{share}/{page}", urllib.parse.urlencode(query),
+        out = self.do(via, "fcgi", self.php_port(php, share), f"/srv/{share}/{page}", urllib.parse.urlencode(query),
                       timeout=timeout)
         return json.loads(out.replace("\r", "").partition("\n\n")[2])
 

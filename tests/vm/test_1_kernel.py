@@ -25,7 +25,8 @@ def test_the_cluster_filesystem_is_mounted(cluster, node):
 @pytest.mark.parametrize("share", SHARES)
 @pytest.mark.parametrize("node", of_role("php") + of_role("web"))
 def test_each_share_is_mounted_with_the_recipes_options(cluster, node, share):
-    address, _ = SHARES[share]
+    address = cluster.inside(SHARES[share][0])
+    cluster.wake(node, share)
     device, kind, options = cluster.mounts(node)[f"/srv/{share}"]
     assert (device, kind) == (f"{address}:/{share}", "nfs4")
     assert NFS_OPTIONS | {f"addr={address}"} <= set(options)
@@ -40,9 +41,11 @@ def hex_address(text):
 @pytest.mark.parametrize("share", SHARES)
 def test_both_nfs_addresses_are_in_use(cluster, share):
     """Each data machine serves its address, in a network namespace of its own, to all php and web machines."""
-    address, server = SHARES[share]
+    address, server = cluster.inside(SHARES[share][0]), SHARES[share][1]
+    for node in of_role("php") + of_role("web"):
+        cluster.wake(node, share)
     service = next(s for s in cluster.status(server)["services"] if s["name"].startswith("nfsd@") and s["pid"])
-    clients = {hex_address(NODES[node]) for node in of_role("php") + of_role("web")}
+    clients = {hex_address(cluster.inside(NODES[node])) for node in of_role("php") + of_role("web")}
     local = f"{hex_address(address)}:{NFS_PORT:04X}"
 
     def connected():
@@ -66,7 +69,7 @@ def test_each_node_sees_six_members_alive_and_ready(cluster, node):
         return {name: (m["state"], m["ready"]) for name, m in members.items()} == dict.fromkeys(NODES, ("alive", True))
     wait_for(f"six members seen by {node}", all_there)
     members = cluster.members(node)
-    assert {name: m["address"] for name, m in members.items()} == NODES
+    assert {name: m["address"] for name, m in members.items()} == {name: cluster.inside(address) for name, address in NODES.items()}
     assert {name: m["role"] for name, m in members.items()} == {name: name.rstrip("12") for name in NODES}
     assert [name for name, m in members.items() if m["self"]] == [node]
 

@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from nodes import DEADLINE_S, NODES, PORTS, SHARES, at_once, of_role, wait_for
+from nodes import DEADLINE_S, NODES, SHARES, at_once, of_role, wait_for
 
 
 def test_the_page_is_made_by_php_and_tells_who_made_it(cluster):
@@ -25,8 +25,8 @@ def test_each_host_comes_from_its_own_share_and_data_machine(cluster, share):
     assert (page["host"], page["data"]) == (share, server)
 
 
-def test_an_unknown_host_gets_the_first_site(cluster):
-    assert cluster.page(host="nobody.invalid")["host"] == "a.example"
+def test_an_unknown_host_is_refused(cluster):
+    assert cluster.get(host="nobody.invalid")[0] == 404
 
 
 @pytest.mark.parametrize("share", SHARES)
@@ -121,7 +121,7 @@ def test_locks_of_both_php_machines_exclude_each_other(cluster, measured):
 def test_php_answers_nobody_but_web_machines(cluster):
     pairs = [(asker, php) for asker in NODES if not asker.startswith("web") for php in of_role("php")]
     answers = at_once(*[lambda asker=asker, php=php: cluster.ctl(
-        asker, "fcgi", f"{NODES[php]}:{PORTS['a.example']}", "/srv/a.example/who.php") for asker, php in pairs])
+        asker, "fcgi", cluster.php_port(php), "/srv/a.example/who.php") for asker, php in pairs])
     assert {(asker, php): (answer.code, answer.out) for (asker, php), answer in zip(pairs, answers)} == dict.fromkeys(pairs, (1, ""))
     for php in of_role("php"):
         assert cluster.fcgi(php, "who.php", via="web2")["php"] == php

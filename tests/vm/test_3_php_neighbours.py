@@ -104,7 +104,7 @@ def test_its_pages_run_out_of_its_own_memory(cluster):
 
 def test_a_site_that_only_reloads_its_code_is_restarted(cluster):
     """The kernel kills only when no page of a file is left to drop. Until then the site hung, and kept a processor busy."""
-    answer = cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=thrash", timeout=BOOT_S)
+    answer = cluster.ctl("web1", "fcgi", cluster.php_port("php2"), "/srv/a.example/greedy.php", "do=thrash", timeout=BOOT_S)
     assert answer.code != 0, answer.out
     wait_for("the log says why", lambda: STUCK.format("php-cgi") in cluster.do("php2", "log", "site-limits"))
     wait_named(cluster, "php2", "ran out of", "key total-memory")
@@ -117,7 +117,7 @@ def test_socket_buffers_count_as_its_memory(cluster):
         return int(cluster.read("php2", SLICE.format("a.example", "memory.events")).partition("oom_kill ")[2].split()[0]), \
             cluster.do("php2", "log", "site-limits").count(STUCK.format("php-cgi"))
     before = killed()
-    cluster.ctl("web1", "fcgi", f"{NODES['php2']}:{PORTS['a.example']}", "/srv/a.example/greedy.php", "do=sockets", timeout=BOOT_S)
+    cluster.ctl("web1", "fcgi", cluster.php_port("php2"), "/srv/a.example/greedy.php", "do=sockets", timeout=BOOT_S)
     assert killed() > before
     for name in ("fs/file-max", "net/ipv4/tcp_mem", "net/ipv4/udp_mem"):
         assert int(cluster.read("php2", f"/proc/sys/{name}").split()[0]) >= 1 << 28, "one site could reach the machine's limit"

@@ -3,7 +3,7 @@
 
 import pytest
 
-from nodes import DEADLINE_S, NODES, PORTS, USERS, agent, of_role, wait_for
+from nodes import DEADLINE_S, USERS, agent, of_role, wait_for
 
 PAGES = "php-cgi@a.example"
 UNPRIVILEGED = [("web1", "lighttpd"), ("php1", "php-cgi@a.example"), ("php1", "gossip"), ("data1", "gossip"), ("web1", "gossip"),
@@ -91,7 +91,7 @@ def test_the_helpers_see_no_file_at_all(cluster, service):
 
 def test_a_page_that_eats_all_memory_costs_its_own_worker_only(cluster):
     before = cluster.workers("php1", PAGES), cluster.service("php1", PAGES)["starts"]
-    cluster.ctl("web1", "fcgi", f"{NODES['php1']}:{PORTS['a.example']}", "/srv/a.example/abuse.php", "do=memory", timeout=DEADLINE_S)
+    cluster.ctl("web1", "fcgi", cluster.php_port("php1"), "/srv/a.example/abuse.php", "do=memory", timeout=DEADLINE_S)
     wait_for("what it died of", lambda: " killed for want of memory" in cluster.service("php1", PAGES)["why"])
     wait_for("another in its place", lambda: len(cluster.workers("php1", PAGES)) == len(before[0]))
     # The kernel may take a second one while the first still gives its memory back.

@@ -80,7 +80,7 @@ def faulty(cluster):
 def begin(cluster, site, port, page, name):
     """On php1. It goes on when nobody waits for it any more."""
     with contextlib.suppress(agent.NoAnswer):
-        cluster.ctl("web2", "fcgi", f"{NODES['php1']}:{port}", f"/srv/{site}/{page}", f"name={name}", timeout=5)
+        cluster.ctl("web2", "fcgi", f"{cluster.inside(NODES['php1'])}:{port}", f"/srv/{site}/{page}", f"name={name}", timeout=5)
 
 
 def patiently(what, condition):

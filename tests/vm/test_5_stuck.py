@@ -27,9 +27,9 @@ def shipped(path):
         return file.read()
 
 
-def files_of(node):
+def files_of(cluster, node):
     peer = next(other for other in of_role("data") if other != node)
-    troubles = {"opener": "opener /data", "maker": f"maker /data{'/lost+found' if node == 'data1' else ''} {NODES[peer]}",
+    troubles = {"opener": "opener /data", "maker": f"maker /data{'/lost+found' if node == 'data1' else ''} {cluster.inside(NODES[peer])}",
                 "block": "block /data/a.example/blocked", "halt": "halt",
                 "negative": f"usage {USERS['b.example']} -8192 -1", "inflated": f"usage {USERS['b.example']} 99000000 999"}
     files = {f"services/{name}.service": f"kind = daemon\nstart = /usr/share/supervisor/site/trouble {words}\nrestart = never\ncapabilities = all\n"
@@ -53,7 +53,7 @@ def troubled(cluster):
     for node in of_role("data"):
         cluster.demo("kill", node)
     for node in of_role("data"):
-        cluster.configure(node, files_of(node))
+        cluster.configure(node, files_of(cluster, node))
         cluster.demo("start", node)
     whole_again(cluster, before)
     cluster.wait_home()
