@@ -32,6 +32,7 @@ static void only_requests_that_wait_make_a_silence(void **state)
 
 	disk_silence_look(&silence, &counts, 10000, 1000);
 	assert_int_equal(disk_silence_next_ms(&silence, 1000), 10000 + DISK_LOOK_MS);
+	assert_int_equal(disk_silence_next_ms(&silence, 6000), 10500); /* an idle node sleeps */
 	disk_silence_look(&silence, &counts, 20000, 1000);
 	assert_int_equal(silence.silent_ms, 0); /* nobody asked for anything */
 	/* Of the last second it was asked for 300 ms. */

@@ -545,16 +545,17 @@ static void wait_for_visitors(struct desk *desk)
 					{.fd = desk->heard6, .events = POLLIN},
 					{.fd = desk->others, .events = POLLIN},
 					{.fd = desk->changes.fd, .events = POLLIN}};
-		uint64_t now_ms = loop_now_ms(), due_ms = desk->ask_ms;
+		uint64_t now_ms = loop_now_ms();
 		const bool busy = do_what_is_due(desk, now_ms);
+		uint64_t due_ms = desk->ask_ms;
 
 		if (desk->repeat_ms < due_ms)
 			due_ms = desk->repeat_ms;
 		if (probe_due_ms(desk) < due_ms)
 			due_ms = probe_due_ms(desk);
-		if (!busy)
-			poll(wait, sizeof(wait) / sizeof(wait[0]),
-			     due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
+		const int ready = busy ? 0
+				       : poll(wait, sizeof(wait) / sizeof(wait[0]),
+					      due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
 		/* What comes close together is taken in one go. */
 		now_ms = loop_now_ms();
 		hear_requests(desk, desk->heard4, now_ms);
@@ -563,7 +564,8 @@ static void wait_for_visitors(struct desk *desk)
 		hear_others(desk, now_ms);
 		if (desk->list.count > 0)
 			send_list(desk, now_ms);
-		poll(NULL, 0, REST_MS);
+		if (busy || ready != 0)
+			poll(NULL, 0, REST_MS);
 	}
 }
 

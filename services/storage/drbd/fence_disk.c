@@ -2,8 +2,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
-#define LONG_MS 1000
+#define LONG_MS	   1000
+#define IDLE_LOOKS 12 /* at an idle disk, in the time of the limit */
 
 bool disk_counts_read(struct disk_counts *counts, const char *text)
 {
@@ -42,11 +44,18 @@ void disk_silence_look(struct disk_silence *silence, const struct disk_counts *c
 	silence->looked_ms = now_ms;
 }
 
+static uint32_t interval_ms(const struct disk_silence *silence, uint32_t limit_ms)
+{
+	if (silence->looks > 0)
+		return DISK_LOOK_MS;
+	if (silence->last.waiting == 0)
+		return MAX(DISK_LOOK_MS, MIN(limit_ms / IDLE_LOOKS, DISK_CRAWL_MS));
+	return silence->silent_ms >= LONG_MS ? DISK_SILENT_MS : DISK_LOOK_MS;
+}
+
 uint64_t disk_silence_next_ms(const struct disk_silence *silence, uint32_t limit_ms)
 {
-	const uint32_t most_ms = silence->looks == 0 && silence->silent_ms >= LONG_MS
-					 ? DISK_SILENT_MS
-					 : DISK_LOOK_MS;
+	const uint32_t most_ms = interval_ms(silence, limit_ms);
 	const uint32_t left_ms =
 		limit_ms > silence->silent_ms ? limit_ms - silence->silent_ms : most_ms;
 

@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -168,13 +169,20 @@ static void empty_large_logs(DIR *directory, struct reached *all)
 		note(all, site, &log_limit);
 }
 
-/* Returns early if room is being used up. */
-static void await_next_look(DIR *directory)
+/* Returns early if room is being used up. Sleeps while nothing is written. */
+static void await_next_look(DIR *directory, int writes)
 {
 	const int64_t before = free_bytes(directory);
+	const uint64_t end_ms = loop_now_ms() + LOOK_MS;
+	char events[4096];
 
-	for (int ms = 0; ms < LOOK_MS && before - free_bytes(directory) < MIB; ms += ROOM_MS)
-		poll(NULL, 0, ROOM_MS);
+	for (uint64_t now_ms = 0;
+	     (now_ms = loop_now_ms()) < end_ms && before - free_bytes(directory) < MIB;) {
+		struct pollfd wait = {.fd = writes, .events = POLLIN};
+		if (poll(&wait, 1, (int)(end_ms - now_ms)) > 0 &&
+		    read(writes, events, sizeof(events)) > 0)
+			poll(NULL, 0, ROOM_MS);
+	}
 }
 
 static void raise_alarms(const struct reached *all)
@@ -197,11 +205,14 @@ int web_limits_worker(int argc, char **argv)
 	DIR *directory = opendir(argv[1]);
 	if (!directory)
 		fatal("open %s", argv[1]);
+	const int writes = inotify_init1(IN_CLOEXEC);
+	if (writes < 0 || inotify_add_watch(writes, argv[1], IN_MODIFY) < 0)
+		fatal("watch %s", argv[1]);
 	worker_ready();
 	for (;;) {
 		collect(directory, argv + 2, all);
 		empty_large_logs(directory, all);
 		raise_alarms(all);
-		await_next_look(directory);
+		await_next_look(directory, writes);
 	}
 }
