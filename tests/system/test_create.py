@@ -30,6 +30,9 @@ def client(monkeypatch, tmp_path):
     monkeypatch.setenv("SUPERVISOR", str(BINARY))
     monkeypatch.chdir(tmp_path)
     with unittest.mock.patch.dict(sys.modules):
+        packages = {module.partition(".")[0] for module in names.values()}
+        for module in [module for module in sys.modules if module.partition(".")[0] in packages]:
+            del sys.modules[module]  # the demo imports a part of the client
         yield types.SimpleNamespace(**{name: importlib.import_module(module) for name, module in names.items()})
 
 

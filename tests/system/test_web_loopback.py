@@ -94,6 +94,7 @@ def test_a_rate_limit_holds_for_a_php_node_and_raises_the_alarm(site):
 
 def test_only_a_php_nodes_connections_raise_the_alarm():
     def is_closed(source):
+        stack.enter_context(socket.create_connection(("127.0.0.1", 80), 60, (source, 0)))  # a request can overtake the tenth, and displace it
         with contextlib.suppress(ConnectionError):
             return not status(front, "b", source)
         return True
