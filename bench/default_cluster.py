@@ -29,11 +29,11 @@ def new_parser(description: str | None) -> argparse.ArgumentParser:
 @contextlib.contextmanager
 def running(state: str | None) -> Iterator[nodes.Cluster]:
     if state:
-        cluster = nodes.Cluster(state, plain=False)
+        cluster = nodes.Cluster(state)
         cluster.state, cluster.port = nodes.state.State(state), json.loads(pathlib.Path(state, "options").read_bytes())["port"]
         yield cluster
         return
-    with nodes.own_machines("bench", plain=False) as cluster:
+    with nodes.own_machines("bench") as cluster:
         cluster.up_with("wordpress")
         yield cluster
 

@@ -104,7 +104,7 @@ def main() -> None:
     options = parser.parse_args()
     if (sizes := sorted(options.sizes))[0] < len(BUSY):
         parser.error(f"--sizes: found {sizes[0]}, expected {len(BUSY)} or more")
-    cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"), plain=False)
+    cluster = nodes.Cluster(tempfile.mkdtemp(prefix="bench-sites-"))
     columns: list[dict[str, float]] = []
     try:
         cluster.up_with("wordpress", "--sites", str(sizes[0]))

@@ -26,7 +26,7 @@ class Cluster(nodes.Cluster):
     """The earlier commit's own demo makes the disks and the cluster file, and switches on the machines that are still `behind`."""
 
     def __init__(self, directory, commit):
-        super().__init__(directory)
+        super().__init__(directory, plain=True)
         self.commit, self.behind = commit, set(nodes.NODES)
         self.earlier = os.path.join(os.path.abspath(directory), "earlier")
         self.earlier_build = os.path.join(self.earlier, "build")

@@ -17,11 +17,12 @@ pytest.register_assert_rewrite("nodes", "lone", "disks", "hosting")
 import kernel_faults  # noqa: E402
 import lone  # noqa: E402
 import nodes  # noqa: E402
+from reused import Reused  # noqa: E402
 
 PARTS = {
     "story": "runs in ./build.sh test",
     "cluster": "shares six machines with other tests",
-    "scenarios": "has six machines of its own, with the shipped timers",
+    "scenarios": "has six machines of its own, or the running ones of reused.py",
     "full": "the story of a full, aged cluster",
     "machines": "needs an image or a single machine",
 }
@@ -56,6 +57,19 @@ def cluster():
         made.reset()
 
 
+@pytest.fixture(scope="session")
+def reused_cluster():
+    kept = Reused()
+    yield kept
+    kept.cluster.reset()
+
+
+@pytest.fixture(scope="module")
+def reused(request, reused_cluster):
+    with reused_cluster.lend(request.session) as lent:
+        yield lent
+
+
 def keep_consoles(made, directory):
     os.makedirs(directory, exist_ok=True)
     for node in nodes.NODES:
@@ -80,7 +94,7 @@ def part_of(item):
         return item.path.stem.removeprefix("test_")
     if "cluster" in item.fixturenames:
         return "cluster"
-    return "scenarios" if hasattr(item.module, "own_machines") or "hosting" in item.fixturenames else "machines"
+    return "scenarios" if hasattr(item.module, "own_machines") or {"hosting", "reused"} & set(item.fixturenames) else "machines"
 
 
 @pytest.hookimpl(tryfirst=True)  # -m and xdist read the markers in the same hook
@@ -88,7 +102,8 @@ def pytest_collection_modifyitems(items):
     for item in items:
         item.add_marker(part_of(item))
         item.add_marker(pytest.mark.xdist_group("cluster" if part_of(item) == "cluster" else item.path.name))
-    items.sort(key=lambda item: part_of(item) != "cluster")
+    # The reused cluster runs until the session ends, and no other should run beside it.
+    items.sort(key=lambda item: (part_of(item) != "cluster", "reused" in item.fixturenames))
 
 
 @pytest.hookimpl(tryfirst=True)

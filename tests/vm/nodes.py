@@ -175,6 +175,16 @@ class Cluster:
     def php_port(self, php, share="a.example"):
         return f"{self.inside(NODES[php])}:{PORTS[share]}"
 
+    def mount(self, node, share="a.example"):
+        """(device, type, options). A site is mounted when it is first used."""
+        if node.startswith("php"):
+            self.fcgi(node, "who.php", share)
+            return self.mounts(node)[f"/srv/{share}"]
+        path = f"/srv/.at-{HOME[SHARES[share][1]].partition('@')[2]}/{share}"
+        with contextlib.suppress(agent.Refused):  # the site's files are closed to root
+            self.read(node, f"{path}/still.txt")
+        return self.mounts(node)[path]
+
     def kind(self):
         return ["--plain"] * self.plain
 
@@ -353,7 +363,7 @@ class Cluster:
         wait_for("all addresses at home", self.is_home, deadline_s)
 
     def workers(self, node, name):
-        """The processes that a service with `prefork` has made."""
+        """The processes that a service has made."""
         pid = self.service(node, name)["pid"]
         return {int(child) for child in self.read(node, f"/proc/{pid}/task/{pid}/children").split()}
 

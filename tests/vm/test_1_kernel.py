@@ -4,7 +4,7 @@ import pytest
 
 from nodes import NODES, SHARES, of_role, wait_for
 
-NFS_OPTIONS = {"vers=4.2", "proto=tcp", "hard", "rsize=1048576", "wsize=1048576", "sec=sys"}
+NFS_OPTIONS = {"vers=4.2", "proto=tcp", "rsize=1048576", "wsize=1048576", "sec=sys"}
 NFS_PORT, ESTABLISHED = 2049, "01"
 
 
@@ -26,11 +26,10 @@ def test_the_cluster_filesystem_is_mounted(cluster, node):
 @pytest.mark.parametrize("node", of_role("php") + of_role("web"))
 def test_each_share_is_mounted_with_the_recipes_options(cluster, node, share):
     address = cluster.inside(SHARES[share][0])
-    cluster.wake(node, share)
-    device, kind, options = cluster.mounts(node)[f"/srv/{share}"]
+    device, kind, options = cluster.mount(node, share)
     assert (device, kind) == (f"{address}:/{share}", "nfs4")
     assert NFS_OPTIONS | {f"addr={address}"} <= set(options)
-    assert ("fsc" in options) == node.startswith("php")
+    assert ("fsc" in options) == ("hard" in options) == node.startswith("php")
 
 
 def hex_address(text):
@@ -43,7 +42,7 @@ def test_both_nfs_addresses_are_in_use(cluster, share):
     """Each data machine serves its address, in a network namespace of its own, to all php and web machines."""
     address, server = cluster.inside(SHARES[share][0]), SHARES[share][1]
     for node in of_role("php") + of_role("web"):
-        cluster.wake(node, share)
+        cluster.mount(node, share)
     service = next(s for s in cluster.status(server)["services"] if s["name"].startswith("nfsd@") and s["pid"])
     clients = {hex_address(cluster.inside(NODES[node])) for node in of_role("php") + of_role("web")}
     local = f"{hex_address(address)}:{NFS_PORT:04X}"

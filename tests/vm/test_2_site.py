@@ -50,9 +50,8 @@ def test_each_visit_has_a_number_of_its_own(cluster, share):
         assert numbers == list(range(before + 1, before + 13))
 
 
-def test_requests_are_spread_over_both_php_machines(cluster):
-    makers = [page["php"] for page in at_once(*[lambda: cluster.page("/who.php?ms=200")] * 12)]
-    assert set(makers) == set(of_role("php")), makers
+def test_a_quiet_site_stays_on_one_php_machine(cluster):
+    assert len({cluster.page("/who.php", "b.example")["php"] for _ in range(6)}) == 1
 
 
 def test_a_static_file_comes_from_the_share(cluster):

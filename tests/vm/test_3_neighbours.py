@@ -19,7 +19,7 @@ def link(cluster, name, target):
 
 def test_the_kernel_of_a_web_node_follows_no_link_in_a_site(cluster):
     for node in of_role("web"):
-        assert "nosymfollow" in cluster.mounts(node)["/srv/a.example"][2]
+        assert "nosymfollow" in cluster.mount(node)[2]
 
 
 def test_a_link_gives_away_neither_a_neighbours_source_nor_its_key(cluster):

@@ -7,7 +7,6 @@ import concurrent.futures
 import json
 import os
 import re
-import time
 
 import pytest
 
@@ -41,7 +40,11 @@ def change_the_site(cluster):
 @pytest.fixture(autouse=True)
 def the_neighbour_notices_nothing(cluster):
     def state():
-        return {node: (cluster.workers(node, "php-cgi@b.example"), cluster.service(node, "gossip")["starts"]) for node in of_role("php")}
+        for node in of_role("php"):  # both sites are awake on both nodes
+            cluster.mount(node, "b.example")
+            wait_for(f"a.example on {node}", lambda node=node: cluster.mount(node))
+        return {node: (cluster.service(node, "php-cgi@b.example")["pid"], cluster.service(node, "gossip")["starts"],
+                       re.findall(r"oom_kill \d+", cluster.read(node, SLICE.format("b.example", "memory.events")))) for node in of_role("php")}
     before = state()
     yield
     assert state() == before
@@ -63,6 +66,11 @@ def wait_named(cluster, node, *parts):
         assert not any("b.example" in line for line in lines)
         return any(all(part in phrase for part in ("a.example", *parts)) for line in lines for phrase in line.split("; "))
     wait_for(f"why names {parts}", named)
+
+
+def home(cluster):
+    """The php node of a.example."""
+    return json.loads(wait_for("a page", lambda: (answer := cluster.get("/who.php"))[0] == 200 and answer[1]))["php"]
 
 
 def ask_many(cluster, pool, count, query):
@@ -92,14 +100,15 @@ def test_temporary_files_fill_only_its_own_tmp(cluster):
 
 
 def test_its_pages_run_out_of_its_own_memory(cluster):
+    node = home(cluster)
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         pages = ask_many(cluster, pool, 16, "do=memory&mib=30&s=5")
         while True:
-            assert cluster.page("/greedy.php?do=memory&mib=20&s=0", "b.example") is True
+            assert cluster.fcgi(node, "greedy.php", "b.example", do="memory", mib=20, s=0) is True
             if all(page.done() for page in pages):
                 break
     assert any(page.result()[0] >= 500 for page in pages)
-    wait_named(cluster, "php1", "ran out of", "key total-memory")
+    wait_named(cluster, node, "ran out of", "key total-memory")
 
 
 def test_a_site_that_only_reloads_its_code_is_restarted(cluster):
@@ -138,13 +147,15 @@ def test_no_node_tracks_connections(cluster):
 
 
 def test_one_busy_page_of_the_neighbour_gets_as_much_processor_time_as_all_of_its_own(cluster, measured):
+    node = home(cluster)
+
     def used():
-        return [int(cluster.read("php1", SLICE.format(site, "cpu.stat")).split()[1]) for site in ("a.example", "b.example")]
+        return [int(cluster.read(node, SLICE.format(site, "cpu.stat")).split()[1]) for site in ("a.example", "b.example")]
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        ask_many(cluster, pool, 16, "do=spin&s=15")
-        time.sleep(2)
+        ask_many(cluster, pool, 16, "do=spin&s=20")
+        wait_for("its workers", lambda: len(cluster.workers(node, "php-cgi@a.example")) >= 8)
         before = used()
-        assert cluster.fcgi("php1", "greedy.php", "b.example", do="spin", s=6)
+        assert cluster.fcgi(node, "greedy.php", "b.example", do="spin", s=6)
         own, neighbour = (now - then for now, then in zip(used(), before))
     measured("processor time of 8 busy pages, and of the neighbour's one, s", (round(own / 1e6, 1), round(neighbour / 1e6, 1)))
     assert own > 0 and neighbour > own / 3  # an eighth, if the kernel shared by process
@@ -157,10 +168,10 @@ def test_a_page_reaches_no_port_or_socket_of_the_nodes(cluster):
         return {int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == "0A"}
     names = {line.split()[7] for line in cluster.read("php1", "/proc/net/unix").splitlines()[1:] if len(line.split()) > 7}
     names.add("/run/supervisor/control")
-    targets = [f"tcp://{NODES[node]}:{port}" for node in ("php1", "php2", "data1") for port in ports(node)]
-    targets += [f"tcp://127.0.0.1:{PORTS['b.example']}", *(f"tcp://{address}:2049" for address, _ in SHARES.values())]
+    targets = [f"tcp://{cluster.inside(NODES[node])}:{port}" for node in ("php1", "php2", "data1") for port in ports(node)]
+    targets += [f"tcp://127.0.0.1:{PORTS['b.example']}", *(f"tcp://{cluster.inside(address)}:2049" for address, _ in SHARES.values())]
     targets += [f"{kind}://{name}" for name in names for kind in ("unix", "udg")]
-    assert f"tcp://{NODES['php2']}:{PORTS['b.example']}" in targets
+    assert f"tcp://{cluster.php_port('php2', 'b.example')}" in targets
     web = "tcp://10.77.0.100:80"
     assert cluster.fcgi("php1", "reach.php", to=web) == [web]
     assert [found for at in range(0, len(targets), 4) for found in cluster.fcgi("php1", "reach.php", to=",".join(targets[at:at + 4]))] == []

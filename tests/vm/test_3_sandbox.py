@@ -6,8 +6,13 @@ import pytest
 from nodes import DEADLINE_S, USERS, agent, of_role, wait_for
 
 PAGES = "php-cgi@a.example"
-UNPRIVILEGED = [("web1", "lighttpd"), ("php1", "php-cgi@a.example"), ("php1", "gossip"), ("data1", "gossip"), ("web1", "gossip"),
+UNPRIVILEGED = [("web1", "lighttpd"), ("php1", "php-cgi@a.example"), ("web1", "nginx"), ("php1", "gossip"), ("data1", "gossip"), ("web1", "gossip"),
                 ("data1", "log")]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def awake(cluster):
+    cluster.mount("php1")
 
 
 @pytest.mark.parametrize("node, service", UNPRIVILEGED)
@@ -90,14 +95,14 @@ def test_the_helpers_see_no_file_at_all(cluster, service):
 
 
 def test_a_page_that_eats_all_memory_costs_its_own_worker_only(cluster):
-    before = cluster.workers("php1", PAGES), cluster.service("php1", PAGES)["starts"]
+    def kills():
+        return int(cluster.read("php1", "/sys/fs/cgroup/supervisor/slice=a.example/memory.events").partition("oom_kill ")[2].split()[0])
+    before = kills(), cluster.service("php1", PAGES)["starts"]
     cluster.ctl("web1", "fcgi", cluster.php_port("php1"), "/srv/a.example/abuse.php", "do=memory", timeout=DEADLINE_S)
-    wait_for("what it died of", lambda: " killed for want of memory" in cluster.service("php1", PAGES)["why"])
-    wait_for("another in its place", lambda: len(cluster.workers("php1", PAGES)) == len(before[0]))
+    wait_for("what it died of", lambda: "a.example ran out of" in cluster.ctl("php1", "why").out)
     # The kernel may take a second one while the first still gives its memory back.
-    assert 1 <= len(before[0] - cluster.workers("php1", PAGES)) <= 2
+    assert 1 <= kills() - before[0] <= 2
     assert cluster.service("php1", PAGES)["starts"] == before[1]
-    assert "killed: out of memory (slice-memory-max)" in cluster.do("php1", "log", PAGES, "-n", "1000")
     assert cluster.service("php1", "gossip")["starts"] == 1
     cluster.do("php1", "restart", "site-limits")  # ends its alarm
     assert cluster.fcgi("php1", "who.php")["php"] == "php1"

@@ -1,10 +1,13 @@
 """A part of a machine dies: it comes back by itself, and visitors notice at most a pause."""
 
+import pytest
+
 from nodes import NODES, of_role, wait_for
 
 
-def test_a_killed_web_server_comes_back(cluster):
-    before, after = cluster.kill_service("web1", "lighttpd")
+@pytest.mark.parametrize("server", ["lighttpd", "nginx"])
+def test_a_killed_web_server_comes_back(cluster, server):
+    before, after = cluster.kill_service("web1", server)
     assert after["starts"] == before["starts"] + 1
     assert cluster.page()["web"] == "web1"
 
@@ -16,16 +19,17 @@ def test_a_web_server_that_is_away_refuses_nobody(cluster):
 
 
 def test_a_killed_php_worker_comes_back(cluster):
+    cluster.mount("php1")
     service = cluster.service("php1", "php-cgi@a.example")
     before = cluster.workers("php1", "php-cgi@a.example")
     cluster.demo("signal", "php1", str(min(before)), "9")
-    after = wait_for("another in its place", lambda: (lambda now: now if min(before) not in now and len(now) == len(before) else None)(
-        cluster.workers("php1", "php-cgi@a.example")))
-    assert len(after & before) == len(before) - 1
+    wait_for("its end", lambda: min(before) not in cluster.workers("php1", "php-cgi@a.example"))
+    assert cluster.fcgi("php1", "who.php")["php"] == "php1"
     assert cluster.service("php1", "php-cgi@a.example")["pid"] == service["pid"]
 
 
 def test_killed_workers_all_at_once_come_back(cluster):
+    cluster.mount("php2")
     before = cluster.workers("php2", "php-cgi@a.example")
     cluster.do("php2", "kill", "php-cgi@a.example", "KILL")
     # At first perhaps refused: web1 ends what php2 has not answered, as soon as it knows.

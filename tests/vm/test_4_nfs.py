@@ -178,23 +178,26 @@ def test_the_keeper_of_the_clients_names_may_die_meanwhile(cluster):
 
 @pytest.mark.parametrize("node, words", [("web1", "ro"), ("php1", "rw")])
 def test_only_php_machines_write(cluster, node, words):
-    assert words in cluster.mounts(node)[f"/srv/{SHARE}"][2]
+    assert words in cluster.mount(node)[2]
 
 
 def test_a_share_mounted_anew_is_seen_by_who_runs_already(cluster):
     """lighttpd and the workers have mount namespaces of their own. The site's are made anew with its mount, the other site's stay."""
     other = next(share for share in SHARES if share != SHARE)
-    workers = cluster.workers("php2", f"php-cgi@{other}")
+    for share in SHARES:
+        cluster.mount("php2", share)
+    workers = cluster.service("php2", f"php-cgi@{other}")["pid"]
     lighttpd = cluster.service("web2", "lighttpd")["pid"]
     cluster.do("php2", "restart", f"share@{SHARE}", "--force")
-    cluster.do("web2", "restart", f"share@{SHARE}", "--force")
+    cluster.do("web2", "restart", f"share-root@{LEASE}", "--force")
     cluster.wait_ready(["php2", "web2"])
     assert cluster.fcgi("php2", "who.php", SHARE)["php"] == "php2"
-    assert workers == cluster.workers("php2", f"php-cgi@{other}")
+    assert workers == cluster.service("php2", f"php-cgi@{other}")["pid"]
     assert cluster.service("web2", "lighttpd")["pid"] == lighttpd
 
 
 @pytest.mark.parametrize("node", [*of_role("php"), *of_role("web")])
 def test_every_client_listens_for_its_servers_announcements(cluster, node):
     """In a sandbox without AF_PACKET it heard none, and connections to a server that had died lasted until TCP gave them up."""
-    assert "packet socket" not in cluster.do(node, "log", f"share@{SHARE}")
+    cluster.mount(node)
+    assert "packet socket" not in cluster.do(node, "log", f"share@{SHARE}" if node.startswith("php") else f"share-root@{LEASE}")

@@ -39,7 +39,7 @@ class TestPhp2Killed:
     @pytest.fixture(scope="class")
     def session(self, cluster):
         """Begun there."""
-        begun = cluster.fcgi("php2", "session.php")
+        begun = cluster.page("/session.php")
         assert (begun["php"], begun["visits"]) == ("php2", 1)
         return begun["sid"]
 
@@ -96,8 +96,7 @@ def test_a_node_that_is_back_is_alive_for_all_and_works_again(cluster, measured)
     for node in NODES:
         wait_for(f"php2 alive for {node}", lambda node=node: [
             (m["state"], m["ready"]) for m in [cluster.members(node)["php2"]]] == [("alive", True)])
-    wait_for("both PHP machines answer", lambda: {
-        page["php"] for page in at_once(*[lambda: cluster.page("/who.php?ms=200")] * 12)} == set(of_role("php")))
+    wait_for("its site is back on it", lambda: cluster.page("/who.php")["php"] == "php2")
 
 
 class TestData2Stopped:

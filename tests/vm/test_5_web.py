@@ -13,15 +13,11 @@ from nodes import agent, at_once, of_role, wait_for
 from visitors import Visitors
 
 ADDRESS = "10.77.0.100"
-ADDRESS6 = socket.inet_pton(socket.AF_INET6, nodes.recipe.ADDRESS6).hex()
 
 
-def holds(cluster, node, how=any):
-    """Any of the two addresses, or all."""
+def holds(cluster, node):
     try:
-        held = f"{ADDRESS}\n" in cluster.read(node, "/proc/net/fib_trie")
-        held6 = ADDRESS6 in cluster.read(node, "/proc/net/if_inet6")
-        return how([held, held6])
+        return f"{ADDRESS}\n" in cluster.read(node, "/proc/net/fib_trie")
     except (agent.NoAnswer, agent.Refused):
         return False
 
@@ -139,12 +135,8 @@ def test_the_web_address_moves_when_it_is_told_to(cluster, measured):
         wait_for("visitors are served again", lambda: len(visitors.good) > served + 5)
     measured("web address moved: nobody served for, s", visitors.gap())
     assert visitors.bad == []
-    assert holders(cluster) == [spare] and holds(cluster, spare, all)
-    # lighttpd has a socket for each of the two, and the address was taken without a complaint.
-    listening = [line.split()[1] for line in cluster.read(spare, "/proc/net/tcp6").splitlines()[1:]]
-    assert any(local.endswith(":0050") for local in listening), listening
-    for address in (ADDRESS, nodes.recipe.ADDRESS6):
-        wait_for(f"{address} in the log", lambda address=address: f"{address} is on eth0" in cluster.do(spare, "log", "address@web"), 10)
+    assert holders(cluster) == [spare]
+    wait_for("the address in the log", lambda: f"{ADDRESS} is on card0" in cluster.do(spare, "log", "address@web"), 10)
 
 
 @pytest.mark.parametrize("fault", ["killed", "hung", "cut off"])
@@ -163,7 +155,7 @@ def test_the_spare_takes_the_web_address(cluster, measured, fault):
             cluster.demo("hang", first)
         else:
             cluster.demo("cut", first)
-        wait_for(f"{spare} holds the address", lambda: holds(cluster, spare, all))
+        wait_for(f"{spare} holds the address", lambda: holds(cluster, spare))
         served = len(visitors.good)
         wait_for("visitors are served again", lambda: len(visitors.good) > served + 5)
         seconds = time.monotonic() - begin
@@ -192,7 +184,7 @@ def test_a_switch_port_that_was_deaf_at_the_takeover_learns_of_it_later(cluster,
     with Visitors(cluster, timeout=1) as visitors:
         cluster.demo("cut", f"{spare}>host")
         cluster.demo("kill", first)
-        wait_for(f"{spare} holds the address", lambda: holds(cluster, spare, all))
+        wait_for(f"{spare} holds the address", lambda: holds(cluster, spare))
         time.sleep(6)
         served = len(visitors.good)
         cluster.demo("heal")

@@ -13,7 +13,7 @@ from nodes import NODES, SHARES, of_role
 ORDER = {
     "data": [["nfsd@{lease}", "ocfs2", "dlm", "drbd-primary", "drbd", "network"]],
     "php": [["php-cgi@a.example", "share@a.example", "cachefiles"], ["php-cgi@a.example", "share@a.example", "network"]],
-    "web": [["lighttpd", "share@a.example", "network"]],
+    "web": [["lighttpd", "share-root@nfs-a", "network"]],
 }
 DISORDER = re.compile(r"supervisor: \S+: (stopped: .*|.*killed.*|.*not ready in.*|failed.*)|Oops|BUG:|Call Trace|blocked for more")
 
@@ -22,6 +22,8 @@ DISORDER = re.compile(r"supervisor: \S+: (stopped: .*|.*killed.*|.*not ready in.
 def powered_off(cluster):
     """Everything off; what the services and sites were before."""
     cluster.wait_home()
+    for node in of_role("php"):
+        cluster.mount(node)
     before = {
         "services": {node: [s["name"] for s in cluster.status(node)["services"] if s["state"] == "ready" and s["starts"]] for node in NODES},
         "visits": {share: cluster.page(host=share)["visits"] for share in SHARES},

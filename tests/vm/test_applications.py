@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from nodes import NODES, TOP, own_machines, recipe
+from nodes import NODES, TOP, of_role, own_machines, recipe
 from reader import Reader
 
 sys.path.append(os.path.join(TOP, "tests", "helpers"))
@@ -52,8 +52,10 @@ def test_wordpress(measured):
         writer.log_in(recipe.application.USER, cluster.password())
         writer.choose_permalinks()
         for site, version in (("wordpress.example", "8.4"), ("b.example", "8.2")):
-            assert cluster.process_status("php1", cluster.service("php1", f"php-cgi@{site}")["pid"])["Name"] == f"php-fpm{version}"
-        assert cluster.get("/", "b.example")[0] == 200
+            assert cluster.get("/", site)[0] < 400
+            pids = {node: service["pid"] for node in of_role("php") for service in cluster.status(node)["services"]
+                    if service["name"] == f"php-cgi@{site}" and service["pid"]}
+            assert {cluster.process_status(node, pid)["Name"] for node, pid in pids.items()} == {f"php-fpm{version}"}
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
 
 

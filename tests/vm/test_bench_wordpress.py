@@ -9,7 +9,7 @@ from nodes import own_machines
 
 @pytest.fixture(scope="module")
 def state():
-    with own_machines("bench-wordpress", plain=False) as cluster:
+    with own_machines("bench-wordpress") as cluster:
         cluster.up_with("wordpress")
         yield cluster.state.path
 

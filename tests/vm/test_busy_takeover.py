@@ -19,7 +19,7 @@ def test_a_full_send_buffer_does_not_delay_the_takeover(tmp_path, measured):
     def time_of(text):
         return float(re.findall(rf"\[ *([\d.]+)\].*{text}", cluster.do("data2", "log", "kernel", f"--grep={text}"))[-1])
 
-    with own_machines("busy", longer_timers(LEASE_S, hold_s=60)) as cluster:
+    with own_machines("busy", longer_timers(LEASE_S, hold_s=60), plain=True) as cluster:
         cluster.make_site()
         shutil.copy(lone.trouble_program(cluster.directory), cluster.site)
         cluster.up()

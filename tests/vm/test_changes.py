@@ -4,9 +4,7 @@ import concurrent.futures
 import os
 import time
 
-import pytest
-
-from nodes import own_machines, wait_for
+from nodes import wait_for
 
 COUNT = 60
 FILES = {"from": 0, "to": COUNT}
@@ -32,80 +30,70 @@ def asks_nothing(cluster):
     return questions() - before < COUNT / 2
 
 
-@pytest.fixture(scope="module")
-def sticky():
-    with pytest.MonkeyPatch.context() as patch, own_machines("changes") as cluster:
-        patch.setenv("DEMO_OPTIONS", "balance = sticky")
-        cluster.make_site()
-        cluster.up()
-        cluster.wait_home()
-        yield cluster
-
-
-def test_a_directory_is_listed_without_asking_and_a_new_file_is_seen(sticky):
+def test_a_directory_is_listed_without_asking_and_a_new_file_is_seen(reused):
     def names(times):
-        return sticky.fcgi("php1", "cached.php", do="list", **{"from": 0, "to": times})["bytes"] / times
+        return reused.fcgi("php1", "cached.php", do="list", **{"from": 0, "to": times})["bytes"] / times
 
     def asks_little():
-        before = sticky.asked("php1", "GETATTR")
+        before = reused.asked("php1", "GETATTR")
         names(COUNT)
-        return sticky.asked("php1", "GETATTR") - before < COUNT / 2
+        return reused.asked("php1", "GETATTR") - before < COUNT / 2
     wait_for("php1 lists what it knows", asks_little, 30)
     known = names(1)
-    sticky.fcgi("php2", "cached.php", do="make", size=1, **{"from": 1000, "to": 1001})
+    reused.fcgi("php2", "cached.php", do="make", size=1, **{"from": 1000, "to": 1001})
     wait_for("php1 sees the new one", lambda: names(1) == known + 1)
 
 
-def test_a_session_is_read_without_asking_for_its_lock(sticky):
-    sid = sticky.fcgi("php1", "session.php")["sid"]
-    before = sticky.asked("php1", "LOCK")
-    assert [sticky.fcgi("php1", "session.php", sid=sid, look=1)["visits"] for _ in range(10)] == 10 * [1]
-    assert sticky.asked("php1", "LOCK") - before < 5
+def test_a_session_is_read_without_asking_for_its_lock(reused):
+    sid = reused.fcgi("php1", "session.php")["sid"]
+    before = reused.asked("php1", "LOCK")
+    assert [reused.fcgi("php1", "session.php", sid=sid, look=1)["visits"] for _ in range(10)] == 10 * [1]
+    assert reused.asked("php1", "LOCK") - before < 5
 
 
-def test_no_visit_is_lost_between_two_nodes_while_the_file_server_moves(sticky):
+def test_no_visit_is_lost_between_two_nodes_while_the_file_server_moves(reused):
     for turn in range(12):
-        sid = sticky.fcgi("php1", "session.php")["sid"]
-        sticky.fcgi("php1", "session.php", sid=sid, look=1)
+        sid = reused.fcgi("php1", "session.php")["sid"]
+        reused.fcgi("php1", "session.php", sid=sid, look=1)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            pages = [pool.submit(sticky.fcgi, php, "session.php", sid=sid, times=20) for php in ("php1", "php1", "php2")]
+            pages = [pool.submit(reused.fcgi, php, "session.php", sid=sid, times=20) for php in ("php1", "php1", "php2")]
             if turn in (8, 10):
-                sticky.do("data1", "lease", "move", "nfs-a", "data2" if turn == 8 else "data1")
+                reused.do("data1", "lease", "move", "nfs-a", "data2" if turn == 8 else "data1")
         assert max(page.result()["visits"] for page in pages) == 61, turn
 
 
-def test_changes_are_seen_whatever_becomes_of_who_tells_them(sticky, tmp_path):
-    is_seen(sticky, 1)
-    wait_for("php1 relies on being told", lambda: asks_nothing(sticky))
-    is_seen(sticky, 2)
+def test_changes_are_seen_whatever_becomes_of_who_tells_them(reused, tmp_path):
+    is_seen(reused, 1)
+    wait_for("php1 relies on being told", lambda: asks_nothing(reused))
+    is_seen(reused, 2)
 
     # Its kernel keeps the connections, and takes new ones.
-    sticky.do("data1", "kill", "tell-changes", "STOP")
-    is_seen(sticky, 3)
-    is_seen(sticky, 4)
+    reused.do("data1", "kill", "tell-changes", "STOP")
+    is_seen(reused, 3)
+    is_seen(reused, 4)
 
-    sticky.demo("kill", "data1")
-    wait_for("a dead machine is not missed for ever", lambda: asks_nothing(sticky))
-    is_seen(sticky, 5)
+    reused.demo("kill", "data1")
+    wait_for("a dead machine is not missed for ever", lambda: asks_nothing(reused))
+    is_seen(reused, 5)
 
     def drops_and_silences():
-        return (sticky.read("php1", "/proc/vmstat").partition("drop_slab")[2].split()[0],
-                sticky.do("php1", "log", "hear-changes").count("no longer tells"))
+        return (reused.read("php1", "/proc/vmstat").partition("drop_slab")[2].split()[0],
+                reused.do("php1", "log", "hear-changes").count("no longer tells"))
 
     # Neither its return nor a new site costs the cache. On a slow host, a data node may stall and cost it.
     before = drops_and_silences()
-    sticky.demo("start", "data1")
-    sticky.wait_home()
-    sticky.apply(sticky.cluster_file() + "[site c.example]\naddress = nfs-a\nuser = 1003\n")
-    sticky.wait_ready()
+    reused.demo("start", "data1")
+    reused.wait_home()
+    reused.apply(reused.cluster_file() + "[site c.example]\naddress = nfs-a\nuser = 1003\n")
+    reused.wait_ready()
     after = drops_and_silences()
     assert after[0] == before[0] or after[1] > before[1]
-    is_seen(sticky, 8)
+    is_seen(reused, 8)
 
-    with open(os.path.join(sticky.state.cluster, "cluster.conf"), encoding="ascii") as file:
+    with open(os.path.join(reused.state.cluster, "cluster.conf"), encoding="ascii") as file:
         (tmp_path / "cluster.conf").write_text(file.read().replace("balance = sticky", ""))
-    sticky.demo("apply", str(tmp_path / "cluster.conf"))
-    wait_for("nobody is told any more", lambda: "no site has" in sticky.service("php1", "hear-changes")["why"])
-    sticky.wait_ready(["php1", "php2"])
-    is_seen(sticky, 6)
-    is_seen(sticky, 7)
+    reused.demo("apply", str(tmp_path / "cluster.conf"))
+    wait_for("nobody is told any more", lambda: "no site has" in reused.service("php1", "hear-changes")["why"])
+    reused.wait_ready(["php1", "php2"])
+    is_seen(reused, 6)
+    is_seen(reused, 7)

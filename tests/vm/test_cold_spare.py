@@ -11,7 +11,7 @@ def test_the_host_starts_the_spare_when_the_web_node_loses_power():
         with contextlib.suppress(OSError, http.client.HTTPException):
             return cluster.get(timeout=10)[0] == 200
 
-    with own_machines("cold-spare", plain=False) as cluster:
+    with own_machines("cold-spare") as cluster:
         cluster.make_site()
         cluster.up("--cold-spare")
         wait_for("the first page", serves, BOOT_S)

@@ -84,7 +84,7 @@ def provider(tmp_path_factory):
     folder, port = tmp_path_factory.mktemp("backups"), free_port()
     lead(f"{folder}/rest.socket", port)
     environment = {"DEMO_HOLD": "60s", "DEMO_DATA_MEMORY": "1024", "DEMO_RESTIC": "yes", "DEMO_SERVICES": f"{OUTSIDE}:8000={folder}/rest.socket"}
-    with own_machines("containment", environment, plain=False) as cluster, peers.running(peers.rest_server(folder / "rest", f"127.0.0.1:{port}")):
+    with own_machines("containment", environment) as cluster, peers.running(peers.rest_server(folder / "rest", f"127.0.0.1:{port}")):
         cluster.state.make()
         recipe.Cluster(cluster.state, BUILD, cluster.site, None).keys()
         for node in of_role("data"):

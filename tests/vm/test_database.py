@@ -4,7 +4,7 @@ import http.client
 import threading
 import time
 
-from nodes import own_machines, wait_for
+from nodes import wait_for
 
 WRITERS = 2
 
@@ -40,7 +40,8 @@ def all_go_on(writers):
     wait_for("everybody writes", lambda: all(len(writer.written) > count + 2 for writer, count in zip(writers, before)))
 
 
-def survives(cluster, measured):
+def test_a_database_survives_its_machine(reused, measured):
+    cluster = reused
     wait_for("the first word", lambda: cluster.get("/words.php?add=first")[0] == 200)
     wait_for("the other site", lambda: cluster.get("/words.php?add=other", "b.example")[0] == 200)
     status, said = cluster.get("/words.php?of=b_example")
@@ -70,10 +71,3 @@ def survives(cluster, measured):
     assert all(len(writer.failed) <= 1 for writer in writers), [writer.failed for writer in writers]
     there_now = set(cluster.page("/words.php"))
     assert {word for writer in writers for word, _, _ in writer.written} <= there_now
-
-
-def test_a_database_survives_its_machine(measured):
-    with own_machines("database") as cluster:
-        cluster.make_site()
-        cluster.up("--database")
-        survives(cluster, measured)

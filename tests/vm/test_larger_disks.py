@@ -15,7 +15,7 @@ def total_mib(cluster):
 
 
 def test_the_filesystem_grows_into_larger_disks():
-    with own_machines("larger") as cluster:
+    with own_machines("larger", plain=True) as cluster:
         cluster.make_site()
         cluster.up()
         cluster.wait_home()

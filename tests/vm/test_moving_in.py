@@ -70,7 +70,7 @@ def provider(tmp_path_factory):
     lead(f"{folder}/rest.socket", port)
     environment = {"DEMO_HOLD": "60s", "DEMO_DATA_MEMORY": "1024", "DEMO_LARGE_PHP": "yes", "DEMO_RESTIC": "yes", "DEMO_FAILBACK": "no",
                    "DEMO_SERVICES": f"{OUTSIDE}:8000={folder}/rest.socket"}
-    with own_machines("moving-in", environment, plain=False) as cluster, peers.running(peers.rest_server(folder / "rest", f"127.0.0.1:{port}")):
+    with own_machines("moving-in", environment) as cluster, peers.running(peers.rest_server(folder / "rest", f"127.0.0.1:{port}")):
         cluster.make_site(a={"extensions.php": EXTENSIONS}, b={"extensions.php": EXTENSIONS})
         cluster.state.make()
         recipe.Cluster(cluster.state, BUILD, cluster.site, None).keys()

@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-from nodes import longer_timers, of_role, own_machines, wait_for
+from nodes import of_role, own_machines, wait_for
 from test_sites import apply, says
 from visitors import Visitors
 
@@ -36,7 +36,7 @@ def wait_placed(cluster, status):
 
 
 def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
-    with own_machines("php-versions", longer_timers(lease_s=6, hold_s=60)) as cluster:
+    with own_machines("php-versions", {"DEMO_HOLD": "60s"}) as cluster:
         cluster.make_site(a=PAGES, b=PAGES)
         cluster.state.make()
         for node in of_role("php"):  # the demo's own cache disks have no room for a version

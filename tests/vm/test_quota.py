@@ -26,7 +26,7 @@ def usage(cluster, site, node):
 
 @pytest.fixture(scope="module")
 def machines():
-    with own_machines("quota") as cluster:
+    with own_machines("quota", plain=True) as cluster:
         cluster.make_site()
         cluster.up()
         cluster.wait_home()

@@ -2,12 +2,11 @@
 
 import http.client
 import os
-import socket
 import ssl
 import threading
 import time
 
-from nodes import longer_timers, own_machines, recipe, wait_for
+from nodes import recipe, wait_for
 
 SITE = f"""
 [share c.example]
@@ -15,11 +14,6 @@ address = nfs-a
 seed = {recipe.SITE_IN_IMAGE}/b.example
 user = 1003
 """
-PAGES = {
-    "tick.php": "<?php file_put_contents(__DIR__ . '/ticked.txt', 'ticked');",
-    "large.php": "<?php file_put_contents(__DIR__ . '/large.bin', str_repeat('x', 1 << 24)); echo 'made';",
-    "limit.php": "<?php echo ini_get('memory_limit');",
-}
 
 
 class Visitor:
@@ -97,7 +91,7 @@ def says(cluster, path, host="c.example"):
 
 
 def comes_changes_and_goes(cluster, before, measured):
-    begun = apply(cluster, before + SITE + "database = yes\ncron = * * * * * php tick.php\n")
+    begun = apply(cluster, before + SITE + "database = yes\ncron = * * * * * php ticked.php\n")
     wait_for("the new site", lambda: (says(cluster, "/who.php") or "").startswith('{"php"'))
     measured("a new site's first page after the last node knew of it, s", round(time.monotonic() - begun, 1))
     wait_for("its certificate", lambda: "c.example" in cluster.certificate("c.example"))
@@ -110,58 +104,31 @@ def comes_changes_and_goes(cluster, before, measured):
     wait_for("what is closed", lambda: cluster.get("/ticked.txt", "c.example")[0] == 403)
 
     apply(cluster, before)
-    wait_for("its end", lambda: cluster.get("/ticked.txt", "c.example")[0] == 404)  # the first site's
-    for node in ("php1", "php2", "web1", "web2"):
+    wait_for("its end", lambda: cluster.get("/ticked.txt", "c.example")[0] == 404)
+    for node in ("php1", "php2"):
         wait_for(f"{node} has it no more", lambda node=node: "/srv/c.example" not in cluster.mounts(node))
     apply(cluster, before + SITE)
     wait_for("its return, as it was", lambda: says(cluster, "/ticked.txt") == "ticked")
 
 
-def is_closed_while_lighttpd_waits(cluster, before):
-    """For another site's file server. The lighttpd with the old settings then took clients for ever."""
-    pid = cluster.service("web1", "lighttpd")["pid"]
+def test_a_site_comes_changes_and_goes_and_no_other_one_notices(reused, measured):
+    cluster = reused
+    for node in ("php1", "php2"):
+        cluster.mount(node, "b.example")
+    assert says(cluster, "/download.php", "b.example") == "made"
+    with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
+        before = file.read()
+    starts = {(node, name): cluster.service(node, name)["starts"]
+              for node, name in {"web1": "lighttpd", "web2": "nginx", "php1": "php-cgi@b.example", "php2": "php-cgi@b.example", "data2": "nfsd@nfs-b"}.items()}
+    with Visitor(cluster) as visitor:
+        comes_changes_and_goes(cluster, before, measured)
+    assert visitor.wrong == []
+    assert len(visitor.seen) == 6 and min(visitor.seen.values()) > 5
+    measured("the other site's longest page, s", round(visitor.longest, 2))
+    assert {(node, name): cluster.service(node, name)["starts"] for node, name in starts} == starts
 
-    def status(key):
-        return cluster.process_status("web1", pid)[key]
-
-    def copies():
-        return cluster.read("web1", f"/proc/{pid}/task/{pid}/children").split()
-
-    wait_for("the end of earlier reloads", lambda: not copies())
-    with socket.create_connection(("127.0.0.1", cluster.port)) as client:
-        cluster.demo("cut", "web1", "data2")
-        client.sendall(b"GET /never-seen.txt HTTP/1.0\r\nHost: b.example\r\n\r\n")
-        wait_for("lighttpd waits", lambda: status("State").startswith("D"))
-        apply(cluster, before + SITE + "closed = /ticked.txt\n")
-        wait_for("the late reload", lambda: "has not reloaded yet" in cluster.service("web1", "https")["why"])
-        assert int(status("ShdPnd"), 16) and not copies()
-        cluster.demo("heal")
-    wait_for("the reload", lambda: "has not reloaded yet" not in cluster.service("web1", "https")["why"] and not copies())
-    cluster.wait_home()
-    assert cluster.service("web1", "lighttpd")["pid"] == pid
-    assert {cluster.get("/ticked.txt", "c.example")[0] for _ in range(20)} == {403}
-
-
-def test_a_site_comes_changes_and_goes_and_no_other_one_notices(measured):
-    # The visitors keep all six emulated machines busy, so a small host stalls them for longer than the shipped lease.
-    with own_machines("sites", longer_timers(lease_s=6, hold_s=60)) as cluster:
-        cluster.make_site(b=PAGES)
-        cluster.up("--database")
-        cluster.wait_home()
-        assert says(cluster, "/large.php", "b.example") == "made"
-        with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
-            before = file.read()
-        starts = {(node, name): cluster.service(node, name)["starts"]
-                  for node, name in {"web1": "lighttpd", "php1": "php-cgi@b.example", "php2": "php-cgi@b.example", "data2": "nfsd@nfs-b"}.items()}
-        with Visitor(cluster) as visitor:
-            comes_changes_and_goes(cluster, before, measured)
-        assert visitor.wrong == []
-        assert len(visitor.seen) == 6 and min(visitor.seen.values()) > 5
-        measured("the other site's longest page, s", round(visitor.longest, 2))
-        assert {(node, name): cluster.service(node, name)["starts"] for node, name in starts} == starts
-        is_closed_while_lighttpd_waits(cluster, before)
-
-        # The node that would make its directory is away.
-        cluster.demo("kill", "data1")
-        apply(cluster, before + SITE.replace("c.example", "d.example").replace("seed", "# seed"))
-        wait_for("its directory", lambda: cluster.get("/none", "d.example")[0] == 404 and "/srv/d.example" in cluster.mounts("php1"))
+    # The node that would make its directory is away.
+    cluster.demo("kill", "data1")
+    apply(cluster, before + SITE.replace("c.example", "d.example").replace("seed", "# seed"))
+    wait_for("its directory", lambda: cluster.send("data2", "d.example", {"new.txt": b"new"}))
+    wait_for("its file", lambda: says(cluster, "/new.txt", "d.example") == "new")

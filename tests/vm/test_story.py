@@ -89,7 +89,7 @@ def sites_cannot_read_each_other(cluster):
 
 @pytest.mark.kernel_faults("stall")  # a busy host causes them
 def test_sites_stay_apart_and_lose_nothing_when_a_machine_of_each_role_loses_its_power():
-    with own_machines("story", {"DEMO_HOLD": "60s"}, plain=False) as cluster:
+    with own_machines("story", {"DEMO_HOLD": "60s"}) as cluster:
         cluster.make_site()
         cluster.up("--database")
         cluster.wait_home()

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from nodes import TOP, own_machines, recipe, wait_for
+from nodes import TOP, recipe, wait_for
 
 sys.path.append(os.path.join(TOP, "image"))
 from baking.debs import Debs  # noqa: E402
@@ -127,20 +127,18 @@ def web_node(cluster):
     return next(node for node in ("web1", "web2") if cluster.service(node, "address@web")["state"] == "ready")
 
 
-def test_uploads_survive_the_machines_that_they_pass(tmp_path, measured):
-    with own_machines("transfer") as cluster:
-        cluster.make_site()
-        cluster.up()
-        cluster.favour_data()  # `apply` keeps all six busy at once
-        owner = Owner(cluster, str(tmp_path))
-        wait_for("the first connection", lambda: owner.run(owner.sftp(), "pwd\n").returncode == 0)
-        php = owner.run(["ssh", *owner.options, f"{SITE}@127.0.0.1", "php"], "<?php echo getcwd(); exit(7);")
-        assert (php.returncode, php.stdout) == (7, f"/srv/{SITE}"), php
-        busy = "for ($end = time() + 30; time() < $end;); echo PHP_SAPI;"
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            command = pool.submit(cluster.demo, "client", "run", "b.example", "--", "php", "-r", busy)
-            wait_for("the busy site first", lambda: re.match(r"SITE .*\nb.example +\d\d+ +\d+ MiB", cluster.demo("client", "top").stdout))
-            assert command.result().stdout == "cli"
-        goes_on(cluster, owner, "film.bin", owner.sftp("-l", "8000"), owner.sftp(), lambda: php_node(cluster), measured)
-        goes_on(cluster, owner, "tape.bin", owner.rsync("tape.bin", "--bwlimit=1000"), owner.rsync("tape.bin"), lambda: web_node(cluster),
-                measured)
+def test_uploads_survive_the_machines_that_they_pass(reused, tmp_path, measured):
+    cluster = reused
+    cluster.favour_data()  # `apply` keeps all six busy at once
+    owner = Owner(cluster, str(tmp_path))
+    wait_for("the first connection", lambda: owner.run(owner.sftp(), "pwd\n").returncode == 0)
+    php = owner.run(["ssh", *owner.options, f"{SITE}@127.0.0.1", "php"], "<?php echo getcwd(); exit(7);")
+    assert (php.returncode, php.stdout) == (7, f"/srv/{SITE}"), php
+    busy = "for ($end = time() + 30; time() < $end;); echo PHP_SAPI;"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        command = pool.submit(cluster.demo, "client", "run", "b.example", "--", "php", "-r", busy)
+        wait_for("the busy site first", lambda: re.match(r"SITE .*\nb.example +\d\d+ +\d+ MiB", cluster.demo("client", "top").stdout))
+        assert command.result().stdout == "cli"
+    goes_on(cluster, owner, "film.bin", owner.sftp("-l", "8000"), owner.sftp(), lambda: php_node(cluster), measured)
+    goes_on(cluster, owner, "tape.bin", owner.rsync("tape.bin", "--bwlimit=1000"), owner.rsync("tape.bin"), lambda: web_node(cluster),
+            measured)

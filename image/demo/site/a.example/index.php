@@ -2,6 +2,12 @@
 /* A page that shows who made it: the PHP machine, the data machine behind the share, and a count that all PHP machines
  * keep in one file of the replicated filesystem, under a lock. ?json gives the same for programs. */
 
+/* A new site's `rewrite` sends the requests for missing files here. */
+if (!preg_match('~^(/|[^?]*/index\.php)(\?|$)~', $_SERVER['REQUEST_URI'] ?? '/')) {
+	http_response_code(404);
+	exit("Not found\n");
+}
+
 $share = __DIR__;
 $page = [
 	'host' => basename($share),

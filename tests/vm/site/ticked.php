@@ -1,0 +1,1 @@
+<?php file_put_contents(__DIR__ . '/ticked.txt', 'ticked');
