@@ -81,6 +81,24 @@ def test_no_descendant_outlives_its_command(site):
     assert done.returncode == 7 and site.in_network("flock", "-n", "/srv/b.example/left", "true").returncode == 0
 
 
+@pytest.mark.parametrize("mode", ["644", "0", "700"])
+def test_no_mode_of_the_directory_locks_anyone_out(site, mode):
+    """After `chmod 644 ~`, only a restore helped."""
+    def mode_now():
+        return site.in_network("stat", "-c", "%a", "/srv/b.example").stdout
+
+    for service, client, words in (("command", as_operator(site), "<?php scandir('.') or exit(1);"),
+                                   ("transfer", ["sftp", "-b", "-", *site.options("backups"), "b.example@127.0.0.1"], "ls\n")):
+        for is_stopped in (False, True):
+            if is_stopped:
+                site.ctl("restart", f"{service}@b.example")
+            site.in_network("chmod", mode, "/srv/b.example")
+            done = site.in_network(*client, input=words)
+            assert (done.returncode, mode_now()) == (0, "750\n"), done.stderr
+    assert site.in_network(*as_owner(site), input=f"<?php chmod('.', 0{mode}) or exit(1);").returncode == 0
+    assert mode_now() == "750\n"
+
+
 def test_commands_have_the_sandbox_of_scheduled_tasks():
     def sandbox(name):
         text = pathlib.Path(TOP, f"services/php/tasks/{name}@.service").read_text().replace("cron-mail-", "command@")

@@ -10,7 +10,7 @@
 #include "src/base/subprocess.h"
 #include "src/site/site.h"
 
-static void restore(const char *directory)
+void site_mode_restore(const char *directory)
 {
 	struct stat st;
 
@@ -25,7 +25,7 @@ static _Noreturn void watch(int events, const char *directory)
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	while (read(events, buffer, sizeof(buffer)) > 0)
-		restore(directory);
+		site_mode_restore(directory);
 	_exit(1);
 }
 
@@ -48,5 +48,5 @@ void site_mode_finish(pid_t watcher, const char *directory)
 {
 	if (watcher > 0 && kill(watcher, SIGKILL) == 0)
 		subprocess_wait(watcher);
-	restore(directory);
+	site_mode_restore(directory);
 }

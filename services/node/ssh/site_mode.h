@@ -1,14 +1,17 @@
 /*
- * Keeps the mode of a site's directory during a transfer. `rsync -a site/ HOST:.` and SFTP's
- * `put -r` copy the mode of the client's folder to it: 700 locks the web server out, and 755 lets
- * other users in. Neither program has an option that spares one directory, so the mode is set back
- * as soon as it changes.
+ * Keeps the mode of a site's directory. 644 locks everyone out, 700 the web server, and 755 lets
+ * other users in. Each login, command and task sets it back.
+ *
+ * `rsync -a site/ HOST:.` and SFTP's `put -r` copy the mode of the client's folder to it. Neither
+ * has an option that spares one directory, so during a transfer it is set back as soon as it changes.
  */
 #ifndef SUPERVISOR_SERVICES_SSH_SITE_MODE_H
 #define SUPERVISOR_SERVICES_SSH_SITE_MODE_H
 
 #include <sys/types.h>
 
+/* As the site's user. A failure is logged. */
+void site_mode_restore(const char *directory);
 /* Starts a process that watches `directory`. -1 with a message printed. */
 pid_t site_mode_watch(const char *directory);
 /* Ends that process, if there is one, and checks the mode a last time. */

@@ -131,6 +131,7 @@ static int serve(void *owner, int fd, size_t others)
 		return 1;
 	log_info("%s: %s%s%.200s", client.address, client.forced, client.forced[0] ? ": " : "",
 		 client.command);
+	site_mode_restore(site->directory);
 	/* Whatever the programs can be made to do: this process and they change nothing. */
 	if (is_read_only(&client) && landlock_read_only() < 0)
 		code = (uint8_t)refuse(site, &client, "no key can be kept from writing here");
@@ -151,6 +152,7 @@ int transfer_worker(int argc, char **argv)
 		return 2;
 	}
 	site = (struct site){argv[1], strrchr(argv[1], '/') + 1, argv[2], argv[3]};
+	site_mode_restore(site.directory);
 	if (chdir(site.directory) < 0) {
 		log_warn("change to %s", site.directory);
 		return 1;

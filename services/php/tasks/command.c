@@ -14,6 +14,7 @@
 #include "services/php/shell/feature.h"
 #include "services/node/ssh/command.h"
 #include "services/node/ssh/handover.h"
+#include "services/node/ssh/site_mode.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
@@ -122,17 +123,21 @@ static int run(char *const *php, int connection, struct handover *client)
 		       : refuse(client, "other commands need \"shell = yes\"");
 }
 
-static int serve(void *php, int fd, size_t others)
+/* `arguments`: DIRECTORY PHP [OPTION…] */
+static int serve(void *arguments, int fd, size_t others)
 {
+	char *const *word = arguments;
 	static struct handover client;
 
 	if (!handover_receive(fd, &client))
 		return 1;
+	site_mode_restore(word[0]);
 	orphans_adopt();
 	const int code = client.forced[0]	 ? refuse(&client, "this key may only fetch files")
 			 : others >= CLIENTS_MAX ? refuse(&client, "too many commands at once")
-						 : run(php, fd, &client);
+						 : run(word + 1, fd, &client);
 	orphans_kill();
+	site_mode_restore(word[0]);
 	log_info("%s: ended with exit code %d", client.address, code);
 	return !socket_send_all(fd, &(uint8_t){(uint8_t)code}, 1);
 }
@@ -143,9 +148,10 @@ int command_worker(int argc, char **argv)
 		log_warnx("expected DIRECTORY PHP [OPTION…]");
 		return 2;
 	}
+	site_mode_restore(argv[1]);
 	if (chdir(argv[1]) < 0)
 		fatal("change to %s", argv[1]);
 	if (task_ini_create(argv + 2) < 0)
 		fatal("write the site's PHP settings");
-	clients_serve(serve, argv + 2);
+	clients_serve(serve, argv + 1);
 }

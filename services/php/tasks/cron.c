@@ -22,6 +22,7 @@
 #include "services/php/tasks/task_ini.h"
 #include "services/php/tasks/turn.h"
 #include "services/php/shell/feature.h"
+#include "services/node/ssh/site_mode.h"
 #include "src/base/arena.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -54,6 +55,7 @@ static int prepare_task(const void *owner)
 	unsetenv("NOTIFY_SOCKET");
 	if (site->table.shell)
 		setpgid(0, 0); /* `kill 0` must not end this service */
+	site_mode_restore(site->turn.directory);
 	return chdir(site->turn.directory);
 }
 
@@ -221,6 +223,7 @@ int cron_worker(int argc, char **argv)
 	if (signals < 0)
 		return 1;
 	struct pollfd told = {.fd = signals, .events = POLLIN};
+	site_mode_restore(site.turn.directory);
 	worker_status("another node runs them");
 	while (!turn_take(&site.turn))
 		if (poll(&told, 1, TURN_MS) > 0)

@@ -115,7 +115,7 @@ static int close_door(int fd, uid_t user, gid_t group)
 			  st.st_uid, user, st.st_mode & 07777);
 		return 0;
 	}
-	const mode_t closed = (st.st_mode & 07770) | 0050;
+	const mode_t closed = (st.st_mode & 07770) | SHARE_MODE;
 	if (st.st_gid == group && (st.st_mode & 07777) == closed)
 		return 0;
 	return fchown(fd, (uid_t)-1, group) < 0 ? -1 : fchmod(fd, closed);
