@@ -15,14 +15,15 @@ static bool read_roots(struct expansion *e)
 	return good;
 }
 
-static bool is_restored(const struct cluster_share *site)
+static bool may_be_replaced(const struct cluster_share *site)
 {
-	return site_can_rest(site) && site->suspended == SITE_RESTORING;
+	return site_can_rest(site) &&
+	       (site->suspended == SITE_RESTORING || site->suspended == SITE_SUSPENDED);
 }
 
 static bool read_restored(struct expansion *e)
 {
-	return variable_add_all_sites(e, is_restored);
+	return variable_add_all_sites(e, may_be_replaced);
 }
 
 static const struct variable variables[] = {
