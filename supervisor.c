@@ -16,6 +16,7 @@
 #include "services/operation/agent/feature.h"
 #include "services/operation/backup/feature.h"
 #include "services/operation/dashboard/feature.h"
+#include "services/operation/examine/feature.h"
 #include "services/operation/machine/feature.h"
 #include "services/operation/monitor/feature.h"
 #include "services/operation/notify/feature.h"
@@ -29,6 +30,7 @@
 #include "services/php/apache/feature.h"
 #include "services/php/limits/feature.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/php/processes/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/versions/feature.h"
@@ -51,29 +53,17 @@
 
 /* `supervisor help` lists their verbs and keys in this order. */
 const struct feature *const features[] = {
-	&node_feature,	       &names_feature,
-	&clock_feature,	       &agent_feature,
-	&check_feature,	       &address_feature,
-	&drbd_feature,	       &dlm_feature,
-	&ocfs2_feature,	       &nfsd_feature,
-	&changes_feature,      &share_feature,
-	&share_files_feature,  &quota_feature,
-	&scrub_feature,	       &settings_feature,
-	&site_feature,	       &backup_feature,
-	&database_feature,     &mail_feature,
-	&versions_feature,     &php_cgi_feature,
-	&limits_feature,       &tasks_feature,
-	&access_log_feature,   &apache_feature,
-	&shell_feature,	       &wake_feature,
-	&lighttpd_feature,     &nginx_feature,
-	&page_cache_feature,   &backends_feature,
-	&certificates_feature, &https_feature,
-	&ssh_feature,	       &operator_feature,
-	&machine_feature,      &network_feature,
-	&hetzner_feature,      &balancer_feature,
-	&monitor_feature,      &notify_feature,
-	&dashboard_feature,    &syslog_feature,
-	&updates_feature,      &import_feature,
-	&vm_feature,	       &kernel_feature,
-	&quarantine_feature,   NULL,
+	&node_feature,	      &names_feature,	 &clock_feature,	&agent_feature,
+	&check_feature,	      &address_feature,	 &drbd_feature,		&dlm_feature,
+	&ocfs2_feature,	      &nfsd_feature,	 &changes_feature,	&share_feature,
+	&share_files_feature, &quota_feature,	 &scrub_feature,	&settings_feature,
+	&site_feature,	      &backup_feature,	 &examine_feature,	&processes_feature,
+	&database_feature,    &mail_feature,	 &versions_feature,	&php_cgi_feature,
+	&limits_feature,      &tasks_feature,	 &access_log_feature,	&apache_feature,
+	&shell_feature,	      &wake_feature,	 &lighttpd_feature,	&nginx_feature,
+	&page_cache_feature,  &backends_feature, &certificates_feature, &https_feature,
+	&ssh_feature,	      &operator_feature, &machine_feature,	&network_feature,
+	&hetzner_feature,     &balancer_feature, &monitor_feature,	&notify_feature,
+	&dashboard_feature,   &syslog_feature,	 &updates_feature,	&import_feature,
+	&vm_feature,	      &kernel_feature,	 &quarantine_feature,	NULL,
 };

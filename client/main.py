@@ -90,7 +90,7 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "support":
         refuse_extras(command, 1)
         return answer(command, support.run(transport, next(iter(command.arguments), None)))
-    if command.node == "all" or bare and command.verb in ON_ALL_NODES:
+    if command.node == "all" or bare and command.verb in ON_ALL_NODES or command.verb == "ps" and not command.node:
         return all_nodes.run(transport, command)
     request = one_node.prepare(command)
     node = transport.cluster.node(command.node) if command.node else routing.choose(transport, command)

@@ -94,6 +94,8 @@ def prepare(command: Command) -> Request:
             request.stream = directory_archive(path)
         else:
             request.stream = standard_input() if path == "-" else open(path, "rb")
+    elif command.action == "files tar" and sys.stdout.isatty():
+        raise UsageError("standard output is a terminal: write the archive into a file or a pipe")
     if len(request.data) > SMALL_BYTES:
         raise ClientError(f"found more than {SMALL_BYTES >> 20} MiB of input for {command.verb}")
     return request

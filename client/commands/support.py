@@ -17,7 +17,7 @@ KERNEL_LINES = 20000  # all: the boot or a few call traces would fill LOG_LINES
 SERVICE = re.compile(r"[a-z0-9][\w.@:-]{0,63}", re.ASCII)  # it becomes a file name
 # Sites, clients and operators decide what these print: PHP errors, URLs with tokens, SQL, command lines.
 PRIVATE_LOGS = ("php-cgi", "cron", "command", "warm-up", "keep-warm", "access-log", "access-logs", "lighttpd", "nginx",
-                "page-cache", "spool", "transfer", "ssh", "mail", "mariadb", "operator", "agent", "backup")
+                "page-cache", "spool", "transfer", "ssh", "mail", "mariadb", "operator", "agent", "backup", "runaways")
 # Other keys of the cluster file can hold free text, such as a password in `php` or a token in `cron`.
 PLAIN_KEYS = """cluster voters operators gateway nameserver timeserver trusted-proxy balance database lease strict-reads drbd-timeout nfs-lease
     nfs-grace gossip-port ssh-port operator-port php-version role address address6 key disk cache prefer failback hold user names root rewrite

@@ -259,6 +259,12 @@ static const struct verb verbs[] = {
 	{"restore", cmd_restore, "--keys [--as-of=TIME] [--yes]",
 	 "restore certificates and SSH host key", .role = VERB_ADMIN, .node = "data",
 	 .service = "backup"},
+	{"files", cmd_files_diff, "diff SITE [--as-of=TIME]",
+	 "compare a site's files with a backup", .role = VERB_ADMIN, .node = "data",
+	 .service = "backup"},
+	{"files", cmd_files_delete, "delete SITE PATH... [--yes]",
+	 "delete files of a suspended site", .role = VERB_ADMIN, .node = "data",
+	 .service = "backup"},
 	{0},
 };
 

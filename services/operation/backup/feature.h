@@ -64,6 +64,8 @@ uint64_t backup_memory(const struct cluster *cluster);
 
 int backup_worker(int argc, char **argv);
 int cmd_backup(int argc, char **argv);
+int cmd_files_delete(int argc, char **argv);
+int cmd_files_diff(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_site_clone(int argc, char **argv);
 int cmd_site_purge(int argc, char **argv);

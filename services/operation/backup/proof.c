@@ -42,7 +42,7 @@ static bool has_same_bytes(int live, int copy)
 	return true;
 }
 
-static bool is_same(int live, int copy, const char *name, mode_t mode)
+bool proof_is_same(int live, int copy, const char *name, mode_t mode)
 {
 	static char a[PATH_MAX], b[PATH_MAX];
 	struct stat st;
@@ -79,7 +79,7 @@ static int compare_entry(void *owner, int fd, const char *name, int depth)
 	if (exclude_matches(c->excluded, path) || fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
 	    S_ISSOCK(st.st_mode))
 		return 0;
-	if (st.st_ctime < c->before && !is_same(fd, c->copy, name, st.st_mode) &&
+	if (st.st_ctime < c->before && !proof_is_same(fd, c->copy, name, st.st_mode) &&
 	    is_old(c, fd, name))
 		fatalx("%.200s has not changed since the backup, but %s in its restored copy", path,
 		       tree_has(c->copy, name) ? "differs" : "is missing");
@@ -105,6 +105,37 @@ static bool has_room(const struct snapshot *snapshot)
 	       (uint64_t)disk.f_bavail * disk.f_frsize / 2;
 }
 
+static int take_scratch(void)
+{
+	const int lock = task_lock(PROOF, true);
+
+	task_remove(SCRATCH);
+	task_make(RESTORE_FOLDER, 0711, 0);
+	task_make(SCRATCH, 0711, 0);
+	return lock;
+}
+
+static int fetch_copy(const struct cluster *cluster, const struct snapshot *snapshot)
+{
+	task_make(SCRATCH "/next", 0700, PARKED_USER);
+	snapshot_fetch_files(cluster, snapshot, task_text(DATA "/%s", snapshot->site), NULL,
+			     SCRATCH "/next");
+	return task_open(SCRATCH "/next/files");
+}
+
+int proof_open_copy(const struct cluster *cluster, const struct snapshot *snapshot)
+{
+	take_scratch();
+	if (!has_room(snapshot))
+		fatalx("the backup's files would take over half of the free space");
+	return fetch_copy(cluster, snapshot);
+}
+
+void proof_remove_copy(void)
+{
+	task_remove(SCRATCH);
+}
+
 static void prove_files(const struct cluster *cluster, const struct snapshot *snapshot)
 {
 	const char *top = task_text(DATA "/%s", snapshot->site);
@@ -117,10 +148,8 @@ static void prove_files(const struct cluster *cluster, const struct snapshot *sn
 			 "space");
 		return;
 	}
-	task_make(SCRATCH "/next", 0700, PARKED_USER);
-	snapshot_fetch_files(cluster, snapshot, top, NULL, SCRATCH "/next");
 	struct compared c = {top, snapshot->excluded, snapshot->time - SKEW_S,
-			     task_open(SCRATCH "/next/files")};
+			     fetch_copy(cluster, snapshot)};
 	if (tree_walk(task_open(top), 0, &c, compare_entry) < 0)
 		fatal("compare %s", top);
 	task_remove(SCRATCH "/next");
@@ -149,12 +178,9 @@ static int prove(const void *context)
 bool proof_run(const struct cluster *cluster, const struct snapshot *snapshot)
 {
 	struct trial trial = {cluster, *snapshot};
-	const int lock = task_lock(PROOF, true);
+	const int lock = take_scratch();
 
 	trial.snapshot.is_trial = true;
-	task_remove(SCRATCH);
-	task_make(RESTORE_FOLDER, 0711, 0);
-	task_make(SCRATCH, 0711, 0);
 	const int code = subprocess_wait(subprocess_call(prove, &trial));
 	task_remove(SCRATCH);
 	close(lock);

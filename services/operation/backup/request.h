@@ -22,7 +22,10 @@ enum action {
 	ACTION_DISCARD,
 	ACTION_KEYS,
 	ACTION_CLONE,
-	ACTION_PURGE
+	ACTION_PURGE,
+	ACTION_DIFF,
+	ACTION_DELETE,
+	ACTIONS
 };
 
 struct request {
@@ -43,5 +46,7 @@ void request_restore(struct worker_context *context, const struct request *reque
 void request_discard(struct worker_context *context, const struct request *request);
 void request_keys(struct worker_context *context, const struct request *request);
 void request_purge(struct worker_context *context, const struct request *request);
+void request_diff(struct worker_context *context, const struct request *request);
+void request_delete(struct worker_context *context, const struct request *request);
 
 #endif

@@ -52,7 +52,8 @@ static _Noreturn void run_command(struct server *s, int client)
 		[ACTION_RESTORE] = request_restore, [ACTION_UNDO] = request_restore,
 		[ACTION_CLONE] = request_restore,   [ACTION_KEYS] = request_keys,
 		[ACTION_PURGE] = request_purge,	    [ACTION_PROVE] = request_now,
-		[ACTION_DISCARD] = request_discard};
+		[ACTION_DISCARD] = request_discard, [ACTION_DIFF] = request_diff,
+		[ACTION_DELETE] = request_delete};
 	const struct cluster_address *address = backup_address(s->context.cluster);
 	struct request request;
 	int output = -1, errors = -1;
@@ -60,7 +61,7 @@ static _Noreturn void run_command(struct server *s, int client)
 	if (socket_receive_with(client, &request, sizeof(request), MSG_WAITALL, &output) !=
 		    sizeof(request) ||
 	    socket_receive_with(client, &(char){0}, 1, 0, &errors) != 1 ||
-	    request.action > ACTION_PURGE || dup2(output, STDOUT_FILENO) < 0 ||
+	    request.action >= ACTIONS || dup2(output, STDOUT_FILENO) < 0 ||
 	    dup2(errors, STDERR_FILENO) < 0)
 		fatalx("a client has sent no request");
 	log_init("supervisor");

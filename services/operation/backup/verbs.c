@@ -5,6 +5,7 @@
 
 #include "services/operation/backup/request.h"
 #include "services/operation/backup/task.h"
+#include "services/operation/examine/site_path.h"
 #include "services/operation/settings/cmd_apply.h"
 #include "services/operation/site/cmd_site.h"
 #include "src/clusterfile/current.h"
@@ -197,4 +198,42 @@ int cmd_site_purge(int argc, char **argv)
 	return options.yes || confirm(question, "nothing was deleted", "--yes deletes")
 		       ? send_request(&options, &request)
 		       : EXIT_NO;
+}
+
+int cmd_files_diff(int argc, char **argv)
+{
+	struct client_options options;
+	struct request request = {.action = ACTION_DIFF, .as_of = REQUEST_LATEST};
+
+	if (!site_path_options(argc, argv, "diff", 0, 0, &options, request.site) ||
+	    !take_time(argv[0], options.as_of, &request.as_of))
+		return EXIT_USAGE;
+	memcpy(request.source, request.site, NAME_BYTES);
+	return send_request(&options, &request);
+}
+
+int cmd_files_delete(int argc, char **argv)
+{
+	static struct request request[CLIENT_ARGUMENTS_MAX];
+	struct client_options options;
+	char site[NAME_BYTES];
+	int code = EXIT_FINE;
+
+	if (!site_path_options(argc, argv, "delete", 1, CLIENT_ARGUMENTS_MAX - 2, &options, site))
+		return EXIT_USAGE;
+	for (int i = 2; i < options.arguments; i++) {
+		request[i].action = ACTION_DELETE;
+		memcpy(request[i].site, site, NAME_BYTES);
+		if (!site_path_parse(options.argument[i], request[i].path, sizeof(request[i].path)))
+			return EXIT_USAGE;
+		if (!*request[i].path)
+			return usage_error(argv[0], "found /, expected a path in the site");
+	}
+	if (!options.yes && !confirm(task_text("Delete this from %s for ever?", site),
+				     "nothing was deleted", "--yes deletes"))
+		return EXIT_NO;
+	for (int i = 2; i < options.arguments; i++)
+		if (send_request(&options, &request[i]) != EXIT_FINE)
+			code = EXIT_NO;
+	return code;
 }

@@ -15,11 +15,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/php/access-log/archive.h"
 #include "services/php/access-log/feature.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
+#include "src/site/quarantine.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
@@ -29,8 +32,8 @@
 #define CONNECT_S    2
 #define PATIENCE_S   20
 #define CHILDREN_MAX 32
-#define KEPT_S	     (31L * 86400)
 #define NAMES_MAX    1000 /* that are looked at in the folder */
+#define DELETE_MS    3600000
 #define RECALL_MS    100
 #define RECALL_TRIES 20
 
@@ -59,18 +62,15 @@ static enum store_result send_to(struct in_addr node, const struct head *head, c
 	return response == STORE_DONE ? STORE_DONE : STORE_FAILED;
 }
 
-enum store_result access_log_store(const struct cluster *cluster, const char *site,
+enum store_result access_log_store(const struct in_addr *node, size_t nodes, const char *site,
 				   const char *lines, size_t bytes)
 {
 	struct head head = {.bytes = htonl((uint32_t)bytes)};
 	bool absent = false;
 
 	snprintf(head.site, sizeof(head.site), "%s", site);
-	for (size_t i = 0; i < cluster->node_count; i++) {
-		if (strcmp(cluster->node[i].role, "data") != 0)
-			continue;
-		const enum store_result result =
-			send_to(cluster->node[i].address.address, &head, lines);
+	for (size_t i = 0; i < nodes; i++) {
+		const enum store_result result = send_to(node[i], &head, lines);
 		if (result == STORE_DONE || result == STORE_FAILED)
 			return result;
 		absent |= result == STORE_ABSENT;
@@ -94,7 +94,7 @@ static int delete_if_old(void *seen, int folder, const char *name, int depth)
 {
 	(void)depth;
 	if (fnmatch("access-2*-*-*.log", name, 0) == 0 &&
-	    strcmp(name, log_of_day(time(NULL) - KEPT_S).text) < 0)
+	    strcmp(name, log_of_day(time(NULL) - ARCHIVE_DAYS * DAY_S).text) < 0)
 		unlinkat(folder, name, 0);
 	return ++*(unsigned *)seen == NAMES_MAX;
 }
@@ -112,14 +112,12 @@ static int open_today(int folder)
 	}
 }
 
-/* The process ends afterwards, as the site's user. False with errno. */
-static bool append(const char *directory, const struct cluster_share *site, const char *lines,
-		   size_t bytes)
+/* The owner's copy. The process ends afterwards, as the site's user. False with errno. */
+static bool append(int root, const struct cluster_share *site, const char *lines, size_t bytes)
 {
-	const int root = tree_open_path(directory);
 	struct stat st;
 
-	if (root < 0 || setgroups(0, NULL) < 0 || setgid(site->user) < 0 || setuid(site->user) < 0)
+	if (setgroups(0, NULL) < 0 || setgid(site->user) < 0 || setuid(site->user) < 0)
 		return false;
 	const int top = tree_open(root, site->name);
 	if (top < 0 || (mkdirat(top, LOGS, 0750) < 0 && errno != EEXIST))
@@ -135,6 +133,22 @@ static bool append(const char *directory, const struct cluster_share *site, cons
 	return S_ISREG(st.st_mode) && write(fd, lines, bytes) == (ssize_t)bytes && fsync(fd) == 0;
 }
 
+/* A site can make the owner's copy fail. That must not hold up the operator's. */
+static bool store(int root, const struct cluster_share *site, const char *lines, size_t bytes)
+{
+	const int archive = archive_append(root, site->name, lines, bytes);
+	bool stored = false;
+
+	if (archive < 0 && errno != EFBIG)
+		log_warn("%s: write into " ARCHIVE, site->name);
+	if (!site->suspended && !quarantine_has(site->name)) {
+		stored = append(root, site, lines, bytes);
+		if (!stored)
+			log_warn("%s: write into " LOGS, site->name);
+	}
+	return (archive >= 0 && fsync(archive) == 0) || stored;
+}
+
 static enum store_result serve(int client, const struct cluster *cluster, const char *directory)
 {
 	static char lines[STORE_BYTES_MAX];
@@ -145,12 +159,17 @@ static enum store_result serve(int client, const struct cluster *cluster, const 
 	    socket_receive_all(client, lines, ntohl(head.bytes)) <= 0)
 		return STORE_FAILED;
 	const struct cluster_share *site = cluster_find_share(cluster, head.site);
-	if (!site || site->suspended || !serving_is(site->address->name, NULL))
+	/* A restore is short, and the owner's copy gets the lines after it. */
+	if (!site || site->suspended == SITE_RESTORING || !serving_is(site->address->name, NULL))
 		return STORE_ELSEWHERE;
-	if (append(directory, site, lines, ntohl(head.bytes)))
-		return STORE_DONE;
-	log_warn("%s: write into " LOGS, site->name);
-	return STORE_FAILED;
+	const int root = tree_open_path(directory);
+	return root >= 0 && store(root, site, lines, ntohl(head.bytes)) ? STORE_DONE : STORE_FAILED;
+}
+
+static int delete_old(const void *directory)
+{
+	archive_delete_old(tree_open_path(directory));
+	return 0;
 }
 
 /* Whether a child was started. */
@@ -177,6 +196,7 @@ int access_log_store_worker(int argc, char **argv)
 	const int signals = worker_signals();
 	struct worker_context context;
 	size_t children = 0;
+	uint64_t delete_ms = 0;
 
 	if (argc != 2 || signals < 0 || fcntl(LISTENER, F_SETFL, O_NONBLOCK) < 0) {
 		log_warnx("expected DIRECTORY, and a socket");
@@ -188,9 +208,13 @@ int access_log_store_worker(int argc, char **argv)
 	while (worker_wait(&context, signals, 0) != WORKER_STOP) {
 		if (children < CHILDREN_MAX)
 			children += accept_client(context.cluster, argv[1]);
+		if (loop_now_ms() >= delete_ms) {
+			children += subprocess_call(delete_old, argv[1]) > 0;
+			delete_ms = loop_now_ms() + DELETE_MS;
+		}
 		while (waitpid(-1, NULL, children < CHILDREN_MAX ? WNOHANG : 0) > 0)
 			children--;
-		poll((struct pollfd[]){{signals, POLLIN, 0}, {LISTENER, POLLIN, 0}}, 2, -1);
+		poll((struct pollfd[]){{signals, POLLIN, 0}, {LISTENER, POLLIN, 0}}, 2, DELETE_MS);
 	}
 	return 0;
 }

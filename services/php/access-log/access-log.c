@@ -1,9 +1,8 @@
 /*
  * lighttpd writes a site's log in memory: a web node has no disk, mounts the sites read-only, and
  * must not wait for a file server with each line. This shows the lines in our own log, and passes
- * them on to a PHP worker of the site, which adds them to the site's own log
- * (image/root/php/usr/share/supervisor/access-log.php). Behind nginx, a data node does that
- * (access-log-store.h).
+ * them on to a data node (access-log-store.h). If that is of an earlier release, a PHP worker of the
+ * site adds them to the owner's copy (image/root/php/usr/share/supervisor/access-log.php).
  *
  * What was passed on is taken out of the file as a hole, so that lighttpd can go on writing behind
  * it, and a successor of this process finds where to go on.
@@ -139,24 +138,15 @@ static bool pass_to_php(const struct access_log *log, const struct portion *port
 	return false;
 }
 
-/* A data node of 1.11.0 takes no lines of a site that never rests. That site's PHP always runs. */
-static enum store_result store(const struct access_log *log, const struct portion *portion)
-{
-	const enum store_result result =
-		access_log_store(log->cluster, log->site, portion->lines, portion->bytes);
-
-	return result == STORE_ELSEWHERE &&
-			       !site_can_rest(cluster_find_share(log->cluster, log->site))
-		       ? STORE_ABSENT
-		       : result;
-}
-
 /* False: nobody has taken them. */
 static bool pass_on(const struct access_log *log, const struct portion *portion)
 {
-	const enum store_result result = log->cluster ? store(log, portion) : STORE_ABSENT;
-	const bool taken =
-		result == STORE_ABSENT ? pass_to_php(log, portion) : result == STORE_DONE;
+	const enum store_result result = access_log_store(log->store, log->stores, log->site,
+							  portion->lines, portion->bytes);
+	/* A data node of 1.11.0 takes no lines of a site that never rests. Its PHP always runs. */
+	const bool needs_php =
+		result == STORE_ABSENT || (result == STORE_ELSEWHERE && !log->can_rest);
+	const bool taken = needs_php ? pass_to_php(log, portion) : result == STORE_DONE;
 
 	if (taken)
 		forget(log, portion->end);

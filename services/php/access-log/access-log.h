@@ -1,4 +1,4 @@
-/* One site's access log, on its way from the web server to the site's directory. */
+/* One site's access log, on its way from the web server to a data node. */
 #ifndef SUPERVISOR_SERVICES_ACCESS_LOG_ACCESS_LOG_H
 #define SUPERVISOR_SERVICES_ACCESS_LOG_ACCESS_LOG_H
 
@@ -12,10 +12,12 @@
 
 struct access_log {
 	const char *path, *site, *root, *script;
-	const struct cluster *cluster; /* NULL: lighttpd is alone */
+	bool can_rest;
+	struct in_addr store[ADDRESSES_MAX]; /* the data nodes */
+	size_t stores;
 	int fd;
 	uint16_t port;
-	struct in_addr address[ADDRESSES_MAX];
+	struct in_addr address[ADDRESSES_MAX]; /* the php nodes */
 	size_t addresses;
 	size_t first;	  /* to be asked, modulo their number */
 	off_t shown;	  /* our own log has the lines up to here */

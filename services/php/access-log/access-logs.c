@@ -1,7 +1,7 @@
 /*
  * Follows access logs. One loop serves both workers:
  *
- *   @access-log [--every=SECONDS] FILE ROOT SCRIPT PORT ADDRESS…
+ *   @access-log [--every=SECONDS] [--store=ADDRESS]… FILE ROOT SCRIPT PORT ADDRESS…
  *   @access-logs [--every=SECONDS] DIRECTORY SITES SCRIPT ADDRESS…
  *
  * The first follows one log of lighttpd alone, for ever. The second follows each log of nginx, from
@@ -31,6 +31,7 @@
 #include "src/worker/worker.h"
 
 #define EVERY	     "--every="
+#define STORE	     "--store="
 #define EVERY_S	     30
 #define LOOK_MS	     5000
 #define QUIET_MS     (TRAFFIC_MINUTES * UINT64_C(60000))
@@ -151,13 +152,18 @@ static void pass_on(struct logs *all, struct followed *one)
 /* False: the site is gone. */
 static bool update_site(const struct logs *all, struct access_log *log)
 {
-	const struct cluster_share *site = cluster_find_share(all->context.cluster, log->site);
+	const struct cluster *cluster = all->context.cluster;
+	const struct cluster_share *site = cluster_find_share(cluster, log->site);
 
 	if (!site)
 		return false;
 	log->port = site->port;
 	log->first = site->port;
-	log->cluster = all->context.cluster;
+	log->can_rest = site_can_rest(site);
+	log->stores = 0;
+	for (size_t i = 0; i < cluster->node_count && log->stores < ADDRESSES_MAX; i++)
+		if (strcmp(cluster->node[i].role, "data") == 0)
+			log->store[log->stores++] = cluster->node[i].address.address;
 	return true;
 }
 
@@ -246,8 +252,16 @@ static int run(struct logs *all, int signals, int changes)
 	return 0;
 }
 
+static bool add_address(struct in_addr list[ADDRESSES_MAX], size_t *count, const char *text)
+{
+	if (*count < ADDRESSES_MAX && inet_pton(AF_INET, text, &list[(*count)++]) == 1)
+		return true;
+	log_warnx("found \"%s\", expected one of at most %d IPv4 addresses", text, ADDRESSES_MAX);
+	return false;
+}
+
 /*
- * Reads [--every=SECONDS], `count` words of which the third is the script, and the addresses. Returns
+ * Reads the options, `count` words of which the third is the script, and the addresses. Returns
  * those words; NULL: something is wrong.
  */
 static char **read_arguments(struct logs *all, int argc, char **argv, int count)
@@ -260,15 +274,16 @@ static char **read_arguments(struct logs *all, int argc, char **argv, int count)
 		return NULL;
 	argc -= 1 + given;
 	argv += 1 + given;
-	if (argc <= count || argc - count > ADDRESSES_MAX)
+	for (; argc > 0 && strncmp(*argv, STORE, strlen(STORE)) == 0; argc--, argv++)
+		if (!add_address(log->store, &log->stores, *argv + strlen(STORE)))
+			return NULL;
+	if (argc <= count)
 		return NULL;
 	log->script = argv[2];
 	all->every_ms = (uint32_t)every_s * 1000;
 	for (int i = count; i < argc; i++)
-		if (inet_pton(AF_INET, argv[i], &log->address[log->addresses++]) != 1) {
-			log_warnx("found \"%s\", expected an IPv4 address", argv[i]);
+		if (!add_address(log->address, &log->addresses, argv[i]))
 			return NULL;
-		}
 	return argv;
 }
 
@@ -279,7 +294,8 @@ int access_log_worker(int argc, char **argv)
 
 	argv = read_arguments(&all, argc, argv, 4);
 	if (!argv || !number_in(argv[3], 1, UINT16_MAX, &port)) {
-		log_warnx("expected [" EVERY "SECONDS] FILE ROOT SCRIPT PORT ADDRESS…");
+		log_warnx("expected [" EVERY "SECONDS] [" STORE
+			  "ADDRESS]… FILE ROOT SCRIPT PORT ADDRESS…");
 		return 2;
 	}
 	all.common.port = (uint16_t)port;

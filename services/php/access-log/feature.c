@@ -1,5 +1,14 @@
 #include "services/php/access-log/feature.h"
 
+#include "src/cli/verbs.h"
+
+static const struct verb verbs[] = {
+	{"access-log", cmd_access_log, "SITE [--since=TIME] [--grep=PATTERN]",
+	 "show the requests to a site", .role = VERB_READ, .node = "data",
+	 .service = "access-log-store"},
+	{0},
+};
+
 static const struct worker workers[] = {
 	{"access-log", access_log_worker},
 	{"access-log-store", access_log_store_worker},
@@ -7,4 +16,4 @@ static const struct worker workers[] = {
 	{0},
 };
 
-const struct feature access_log_feature = {.workers = workers};
+const struct feature access_log_feature = {.verbs = verbs, .workers = workers};

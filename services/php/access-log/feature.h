@@ -1,4 +1,4 @@
-/* The sites' access logs: read on the web nodes, stored in each site's directory. */
+/* The sites' access logs: read on the web nodes, stored by the data nodes. */
 #ifndef SUPERVISOR_SERVICES_ACCESS_LOG_FEATURE_H
 #define SUPERVISOR_SERVICES_ACCESS_LOG_FEATURE_H
 
@@ -6,6 +6,7 @@
 
 extern const struct feature access_log_feature;
 
+int cmd_access_log(int argc, char **argv);
 int access_log_worker(int argc, char **argv);
 int access_logs_worker(int argc, char **argv);
 int access_log_store_worker(int argc, char **argv);

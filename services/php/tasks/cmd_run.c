@@ -12,6 +12,7 @@
 #include "src/site/wake.h"
 #include "src/cli/options.h"
 #include "src/cli/verbs.h"
+#include "src/clusterfile/current.h"
 
 /* So that command_split() and a shell give the same word. */
 static void put_quoted(FILE *to, const char *word)
@@ -20,6 +21,15 @@ static void put_quoted(FILE *to, const char *word)
 	for (; *word; word++)
 		fprintf(to, "%s%c", strchr("\"\\$`", *word) ? "\\" : "", *word);
 	fputc('"', to);
+}
+
+static bool is_suspended(const char *run_dir, const char *name)
+{
+	static struct arena arena;
+	const struct cluster *cluster = current_cluster(&arena, run_dir);
+	const struct cluster_share *site = cluster ? cluster_find_share(cluster, name) : NULL;
+
+	return site && site->suspended;
 }
 
 int cmd_run(int argc, char **argv)
@@ -41,6 +51,10 @@ int cmd_run(int argc, char **argv)
 	const int fd = wake_and_connect(site, path);
 	if (fd < 0) {
 		log_warn("expected a php node that serves the site %s: %s", site, path);
+		if (is_suspended(options.run_dir, site))
+			log_warnx("%s is suspended, and none of its code may run; see `supervisor "
+				  "help files`",
+				  site);
 		return EXIT_NO;
 	}
 	fputs(options.argument[1], buffer_begin(&line));
