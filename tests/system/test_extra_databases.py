@@ -2,7 +2,9 @@
 
 import gzip
 import json
+import re
 import subprocess
+import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
@@ -164,6 +166,35 @@ def test_a_restore_brings_all_back_and_can_be_undone(h):
     assert h.rows() == ["live", "live"] and intruder.returncode == 1
     h.run("restore", A, "--back", "--yes")
     h.becomes("spam", name="Shop-forum")
+
+
+@pytest.mark.parametrize("loss, how", [("DROP DATABASE shop_wp", "dropped"), ("DROP DATABASE shop_wp; CREATE DATABASE shop_wp", "emptied")])
+def test_a_lost_database_is_an_alarm_and_its_last_copy_stays(h, loss, how):
+    """The backup only noted a dropped database. The next `apply` created it again, and the empty copies displaced the last good one."""
+    h.change("^", "backup-keep = 1 daily\n")
+    h.wait_saved()
+    assert "the database" not in h.run("backup", "now", A), "its main database has always been empty"
+    h.sql(loss)
+    saved = re.search(rf"the database shop_wp was {how}, and is in the backup --as-of=(\S+)", h.run("backup", "now", A))[1]
+    wait_for("the alarm", lambda: f"the backup of {A} lacks files or a database" in h.run("why"))
+    *earlier, good, lacking = h.backups(A)
+    assert (good["lacks_database"], lacking["lacks_database"]) == (False, True)
+
+    h.restic("forget", *(row["id"] for row in earlier), site=A)
+    h.restic("rewrite", "--forget", "--new-time=2020-01-15 12:00:00", good["id"], site=A)
+    h.run("backup", "prove", A)
+    assert [row["lacks_database"] for row in h.backups(A)] == [False, True]
+
+    [record] = h.data.glob(f".backup/*/{A}~databases")
+    record.write_text(re.sub(r"shop_wp \d+", f"shop_wp {int(time.time()) - 8 * 86400}", record.read_text()))
+    assert ("the database shop_wp was" in h.run("backup", "now", A)) == (how == "dropped"), "a site may empty one on purpose"
+    assert h.backups(A)[-1]["lacks_database"]
+
+    h.run("restore", A, "--database", f"--as-of={saved}", "--yes")
+    h.becomes("live")
+    assert "the database" not in h.run("backup", "now", A)
+    wait_for("the alarm's end", lambda: "lacks files" not in h.run("why"))
+    h.change("backup-keep = 1 daily\n", "")
 
 
 def test_a_clone_has_the_same_login_and_its_own_data(h):

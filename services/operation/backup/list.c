@@ -32,7 +32,9 @@ static void list_snapshots(const struct cluster *cluster, const struct request *
 		if (!request->json) {
 			printf("%s  %.8s  %9.1f  %s%s\n", moment_text(one->time, time), one->id,
 			       (double)one->bytes / (1 << 20), one->database ? "yes" : "no",
-			       one->incomplete ? "  (incomplete)" : "");
+			       one->incomplete ? "  (incomplete)"
+			       : one->lacking  ? "  (lacks a database)"
+					       : "");
 			continue;
 		}
 		json_open(first, NULL, '{');
@@ -41,6 +43,7 @@ static void list_snapshots(const struct cluster *cluster, const struct request *
 		json_number(first, "bytes", (int64_t)one->bytes);
 		json_bool(first, "database", one->database);
 		json_bool(first, "incomplete", one->incomplete);
+		json_bool(first, "lacks_database", one->lacking);
 		json_string(first, "repository", backup_repository(cluster, one->repository));
 		json_close(first, '}');
 	}

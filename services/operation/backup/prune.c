@@ -58,11 +58,13 @@ bool prune_leftovers(const struct cluster *cluster, const struct snapshots *list
 	time_t days = RECENT_DAYS;
 	bool good = true;
 
+	if (proved->lacking)
+		return true;
 	for (size_t i = 0; i < KEEP_KINDS; i++)
 		days = MAX(days, days_of[i] * backup_settings(cluster)->keep[i]);
 	for (const struct snapshot *old = list->all; good && old < proved; old++)
 		if (!old->purged && old->time < MIN(proved->time, time(NULL)) - days * DAY_S &&
-		    (old->incomplete || (proved->repository && !old->repository)))
+		    (old->incomplete || old->lacking || (proved->repository && !old->repository)))
 			good = forget(cluster, &(struct restic){{"forget", old->id},
 								.site = old->repository});
 	return good;

@@ -8,7 +8,8 @@
 bool prune_repository(const struct cluster *cluster, const char *site, size_t days);
 /*
  * restic keeps the last snapshots of each kind for ever. This forgets those of a kind that gets no
- * new ones, once they are older than all of `backup-keep`, and than one that is proved.
+ * new ones, once they are older than all of `backup-keep`, and than one that is proved and
+ * lacks no database.
  */
 bool prune_leftovers(const struct cluster *cluster, const struct snapshots *list,
 		     const struct snapshot *proved);

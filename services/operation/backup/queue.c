@@ -111,7 +111,7 @@ static bool print_alarm(const struct queue_entry *e, time_t now, FILE *alarm)
 	else if (kind == JOB_PROVES)
 		fprintf(alarm, "; the repository of %s fails its check or prune", title);
 	else
-		fprintf(alarm, "; the backup of %s lacks files", title);
+		fprintf(alarm, "; the backup of %s lacks files or a database", title);
 	return true;
 }
 

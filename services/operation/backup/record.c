@@ -23,6 +23,7 @@
 #define PAUSE_MIN_S ((time_t)15)
 #define WANTED	    "~wanted"
 #define REPOSITORY  "~repository"
+#define DATABASES   "~databases"
 #define PROOFS_MIN  3
 
 static const char *path_of(const struct cluster *cluster, const char *job, const char *suffix,
@@ -94,6 +95,7 @@ void record_remove(const struct cluster *cluster, const char *job)
 	unlink(path_of(cluster, job, "", path));
 	unlink(path_of(cluster, job, WANTED, path));
 	unlink(path_of(cluster, job, REPOSITORY, path));
+	unlink(path_of(cluster, job, DATABASES, path));
 }
 
 void record_note_repository(const struct cluster *cluster, const char *site)
@@ -106,6 +108,20 @@ bool record_has_repository(const struct cluster *cluster, const char *site)
 	char path[PATH_MAX];
 
 	return access(path_of(cluster, site, REPOSITORY, path), F_OK) == 0;
+}
+
+void record_read_databases(const struct cluster *cluster, const char *site,
+			   char text[RECORD_DATABASES_BYTES])
+{
+	char path[PATH_MAX];
+
+	small_file_read(AT_FDCWD, path_of(cluster, site, DATABASES, path), text,
+			RECORD_DATABASES_BYTES);
+}
+
+void record_write_databases(const struct cluster *cluster, const char *site, const char *text)
+{
+	write_file(cluster, site, DATABASES, text);
 }
 
 bool record_is_wanted(const struct record *record)

@@ -9,8 +9,9 @@
 
 #include "src/site/site.h"
 
-#define RECORD_OVERDUE_HOURS 36
-#define RECORD_ROUND_DAYS    30 /* in which each site is proved, and all data is read */
+#define RECORD_OVERDUE_HOURS   36
+#define RECORD_DATABASES_BYTES 8192 /* 65 lines of lost.c */
+#define RECORD_ROUND_DAYS      30   /* in which each site is proved, and all data is read */
 
 struct record {
 	time_t known;	 /* since when the job exists */
@@ -32,6 +33,10 @@ void record_remove(const struct cluster *cluster, const char *job);
 /* That the site has got a repository of its own, whose loss must not go unnoticed. */
 void record_note_repository(const struct cluster *cluster, const char *site);
 bool record_has_repository(const struct cluster *cluster, const char *site);
+/* When each database of a site was last saved with tables (lost.h). A missing one is "". */
+void record_read_databases(const struct cluster *cluster, const char *site,
+			   char text[RECORD_DATABASES_BYTES]);
+void record_write_databases(const struct cluster *cluster, const char *site, const char *text);
 
 /* The rest is pure. */
 bool record_is_wanted(const struct record *record);

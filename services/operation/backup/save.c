@@ -7,6 +7,7 @@
 
 #include "services/operation/backup/exclude.h"
 #include "services/operation/backup/jobs.h"
+#include "services/operation/backup/lost.h"
 #include "services/operation/backup/purged.h"
 #include "services/operation/backup/repository.h"
 #include "services/operation/backup/site_database.h"
@@ -132,6 +133,7 @@ bool save_site(const struct cluster *cluster, const struct cluster_share *site, 
 	const bool wanted = database_site(site)->enabled,
 		   dumped = wanted && site_database_save(site->name, dump);
 	char **extra = dumped ? site_database_extra_dumps(dump) : (char *[]){NULL};
+	const struct lost lost = dumped ? lost_find(cluster, site) : (struct lost){0};
 	struct restic restic = {
 		{"backup", task_text("--tag=site:%s", site->name)},
 		.site = repository,
@@ -146,6 +148,8 @@ bool save_site(const struct cluster *cluster, const struct cluster_share *site, 
 	const char *tags = dumped ? "--tag=database" : "--tag=incomplete";
 	for (; *extra; extra++)
 		tags = task_text("%s,extra:%s", tags, *extra);
+	if (lost.any)
+		tags = task_text("%s,lacking", tags);
 	if (wanted)
 		restic_add(&restic, tags);
 	if (purge)
@@ -153,7 +157,10 @@ bool save_site(const struct cluster *cluster, const struct cluster_share *site, 
 	const bool whole = save_files(cluster, &restic, plan, may_create);
 	if (wanted && !dumped)
 		fatalx("only the files are saved, not the database");
-	return whole;
+	lost_record(cluster, site->name, &lost);
+	if (lost.warning)
+		log_warnx("%s", lost.warning);
+	return whole && !lost.warning;
 }
 
 /* Those of the cluster. The node's own key stays on the node. */

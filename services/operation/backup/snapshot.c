@@ -27,6 +27,7 @@ static const char jq_program[] =
 	"([.id, .time, .summary.total_bytes_processed // 0, .summary.total_files_processed // 0, "
 	"  (.tags | map(select(startswith(\"since:\")))[0][6:] // 0), "
 	"  any(.tags[]; . == \"database\"), any(.tags[]; . == \"incomplete\"), "
+	"  any(.tags[]; . == \"lacking\"), "
 	"  \",\" + (.tags | map(select(startswith(\"extra:\"))[6:]) | join(\",\")) + \",\", "
 	"  (.excludes // [] | join(\"\\n\") | split(\"\\ufffd\") | join(\"?\"))] "
 	" | map(tostring) | join(\" \")), \"\\u0000\"";
@@ -35,8 +36,8 @@ static bool parse(char *id, struct snapshot *snapshot)
 {
 	char *time = text_split(id), *bytes = text_split(time), *files = text_split(bytes),
 	     *since = text_split(files), *database = text_split(since),
-	     *incomplete = text_split(database), *extra = text_split(incomplete),
-	     *excluded = text_split(extra);
+	     *incomplete = text_split(database), *lacking = text_split(incomplete),
+	     *extra = text_split(lacking), *excluded = text_split(extra);
 	struct moment moment;
 
 	if (id[strspn(id, SMALL_ALPHANUMERIC)] || extra[strspn(extra, ALPHANUMERIC ",_-")] ||
@@ -51,6 +52,7 @@ static bool parse(char *id, struct snapshot *snapshot)
 	snapshot->files = strtoull(files, NULL, 10);
 	snapshot->database = strcmp(database, "true") == 0;
 	snapshot->incomplete = strcmp(incomplete, "true") == 0;
+	snapshot->lacking = strcmp(lacking, "true") == 0;
 	return true;
 }
 

@@ -4,6 +4,8 @@
  *   site:NAME    has /data/NAME
  *   database     also has /data/.backup/NAME.sql.gz
  *   extra:DB     also has /data/.backup/NAME.sql.gz.extra/DB
+ *   lacking      a database was dropped or emptied (lost.h). restic prunes each set of tags by
+ *                itself, so these snapshots displace none that has the database
  *   incomplete   its job has failed
  *   since:TIME   the site was added after that purge of its name (purged.h)
  *   cluster      has certificates, SSH host key, purges, users' services and profiles, and
@@ -24,7 +26,7 @@ struct snapshot {
 	const char *extra;	/* its extra databases, with commas around them */
 	time_t time, since;
 	uint64_t bytes, files;
-	bool database, incomplete;
+	bool database, incomplete, lacking;
 	bool purged;   /* of an earlier site with this name */
 	bool is_trial; /* the caller's: a fetch has the memory limit, and reads its files back */
 };
