@@ -17,7 +17,7 @@ import sys
 import time
 
 from baking import BakeError, disk, elf, ocfs2, packed, php, sbom
-from baking.archive import RELEASE
+from baking.archive import RELEASE, VERSION_ORDER
 from baking.command import run
 from baking.cpio import Tree, archive
 from baking.debs import Debs, package_list
@@ -179,27 +179,37 @@ def kernel(cache, packages, options, version=""):
     return debs, image, modules, vmlinuz
 
 
+def older_kernels(cache, packages, newest):
+    """(version, packages, name of the plan), the newest first: those that the cache has kept, and those of the archive."""
+    found = [(version, packages, ocfs2.GOOD + version) for version in ocfs2.good_kernels(cache, newest)]
+    found += [(version, {**packages, "image-kernel": pinned}, "-" + version) for version, pinned in ocfs2.earlier_kernels(cache, newest)]
+    return sorted(found, key=lambda one: VERSION_ORDER(one[0]), reverse=True)
+
+
 def kernel_with_ocfs2(cache, packages, options):
-    """The newest kernel that the fix of the ocfs2 module can be built for, with that module in place."""
+    """The newest kernel that the patches fit, as kernel(). If it is not Debian's newest, "Unfit" of its record is that version."""
     found = kernel(cache, packages, options)
     newest, earlier = found[1]["Version"], None
     while True:
-        debs, record, modules, _ = found
+        debs, record, modules, vmlinuz = found
         try:
             for name in ocfs2.PATCHES:
                 modules.replace(name, ocfs2.build(cache, debs, record["Version"], modules.version, step, name))
-            return found
         except ocfs2.Unfit as error:
             step(f"ocfs2: the fix cannot be built for kernel {record['Version']}: {error}")
+        else:
+            if earlier is None:
+                ocfs2.keep_as_good(debs, newest)
+            return debs, record | ({} if earlier is None else {"Unfit": newest}), modules, vmlinuz
         if not options.older_kernel:
             raise BakeError(f"the kernel patches do not fit Debian's kernel {newest}: get a newer release of supervisor. "
                             "--older-kernel takes the last kernel that they fit, without the security fixes since then")
-        earlier = ocfs2.earlier_kernels(cache, newest) if earlier is None else earlier
+        earlier = older_kernels(cache, packages, newest) if earlier is None else earlier
         if not earlier:
-            raise BakeError(f"ocfs2: the fix can be built for no kernel of the archive, from {newest} down (--stock-ocfs2 does without it)")
-        version, pinned = earlier.pop(0)
+            raise BakeError(f"the kernel patches fit no kernel of the archive, from {newest} down: get a newer release of supervisor")
+        version, wanted, plan = earlier.pop(0)
         step(f"ocfs2: trying kernel {version}, which lacks what was mended in {newest}")
-        found = kernel(cache, {**packages, "image-kernel": pinned}, options, "-" + version)
+        found = kernel(cache, wanted, options, plan)
 
 
 def write(path, data):
@@ -262,6 +272,7 @@ def bake(options):
             raise BakeError(f"--php: the role {role} has no PHP")
         choose = kernel_with_ocfs2 if "ocfs2" in names and not options.stock_ocfs2 else kernel
         _, kernel_record, modules, vmlinuz = choose(cache, packages, options)
+        unfit = kernel_record.get("Unfit", "")
         disk_tools = Tools(cache, image.debs.other("disk-tools", packages["image-disk-tools"])) if options.disk else None
 
     step(f"{role}: files and kernel modules")
@@ -274,6 +285,8 @@ def bake(options):
     image.tree.file(f"/image/{sbom.NAME}", sbom.text(options.profile, image.used))
     if options.disk:
         image.tree.file("/image/packages", sbom.for_updates(image.used, image.debs.chosen_at()))
+        if unfit:
+            image.tree.file("/image/packages.unfit", unfit.encode())  # for services/operation/updates
     put_supervisor(image, options.binary or os.path.join(os.environ.get("BUILD") or os.path.join(TOP, "build"), "supervisor"))
     program = image.tree.read("/init")
     for source, _, destination in additions:
@@ -293,7 +306,8 @@ def bake(options):
     if disk_tools:
         step(f"{role}: disk")
         disk.write(options.out, disk_tools,
-                   disk.Content(options.profile, options.parts, memory_mib, seed, disk.drivers(modules, names), program))
+                   disk.Content(options.profile, options.parts, memory_mib, seed, disk.drivers(modules, names), program,
+                                modules.version, unfit))
     total = sum(sizes.values())
     step(f"{role}: {options.out}, kernel {modules.version} {sizes['vmlinuz'] / 1e6:.1f} MB + initrd {sizes['initrd'] / 1e6:.1f} MB "
          f"= {total / 1e6:.1f} MB" + (f", for machines of {memory_mib} MiB or more" if memory_mib else "")

@@ -30,11 +30,21 @@ class Image:
     command_line: str
     blake2b: dict[str, str]
     drivers: list[str] = dataclasses.field(default_factory=list)  # patterns of the devices that it can drive; older images name none
+    kernel: str = ""  # as uname -r
+    unfit_kernel: str = ""  # Debian's newest version, if the patches do not fit it
 
     @property
     def program(self) -> pathlib.Path:
         """For x86_64. Older images have none."""
         return self.folder / "supervisor" if "supervisor" in self.blake2b else pathlib.Path(os.environ["SUPERVISOR"])
+
+
+class NotBuilt(ClientError):
+    """`others` are the images that were built before."""
+
+    def __init__(self, role: str, others: dict[str, Image]) -> None:
+        super().__init__(f"cannot build the image for {role} nodes. Build the images on a Debian machine, and name them with --images=DIR")
+        self.role, self.others = role, others
 
 
 def load_one(folder: pathlib.Path, role: str) -> Image:
@@ -61,12 +71,25 @@ def load(folder: str, roles: set[str]) -> dict[str, Image]:
 def build(cluster: str, options: dict[str, list[str]], keep: bool = False) -> dict[str, Image]:
     """For the roles of `options`, from Debian's current packages. `keep`: an interrupted installation goes on with its images."""
     folder = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "supervisor-images", cluster)
-    for role in (role for role in sorted(options) if not (keep and (folder / role / "image.json").exists())):
-        say(f"building the image for {role} nodes")
-        words = ["image", "--disk", f"--profile={role}", "--out", str(folder / role), *options[role], "--update"]
-        if subprocess.run([os.environ["SUPERVISOR"], *words], stdout=sys.stderr, check=False).returncode != 0:
-            raise ClientError(f"cannot build the image for {role} nodes. Build the images on a Debian machine, and name them with --images=DIR")
-    return load(str(folder), set(options))
+    built: dict[str, Image] = {}
+    for role in sorted(options, key=lambda role: (role == "data", role)):  # only its kernel has patches, which may fit no kernel
+        if not (keep and (folder / role / "image.json").exists()):
+            say(f"building the image for {role} nodes")
+            words = ["image", "--disk", f"--profile={role}", "--out", str(folder / role), *options[role], "--update", "--older-kernel"]
+            if subprocess.run([os.environ["SUPERVISOR"], *words], stdout=sys.stderr, check=False).returncode != 0:
+                raise NotBuilt(role, built)
+        built[role] = image = load_one(folder / role, role)
+        if image.unfit_kernel:
+            say(f"warning: the patches do not fit Debian's kernel {image.unfit_kernel}, so the image for {role} nodes has {image.kernel}")
+    return built
+
+
+def is_downgrade(image: Image, facts: dict[str, object]) -> bool:
+    """Whether the build has had to take a kernel from before the node's. Nodes of 1.11.0 do not name theirs."""
+    def numbers(release: object) -> list[int]:
+        return [int(word) for word in re.findall(r"\d{1,9}", str(release).removesuffix("-amd64"))]
+
+    return bool(image.unfit_kernel) and numbers(image.kernel) < numbers(facts.get("kernel", ""))
 
 
 def options_of(facts: dict[str, list[dict[str, object]]]) -> dict[str, list[str]]:

@@ -125,12 +125,34 @@ def examine(transport: Transport) -> dict[Node, Facts]:
     return facts
 
 
+def new_images(transport: Transport, command: Command) -> dict[str, images.Image]:
+    """Without that of the data nodes, if it alone cannot be built: that must not keep security updates from the others."""
+    try:
+        return members.images_for(transport, command, {node.role for node in transport.cluster.vms})
+    except images.NotBuilt as error:
+        if error.role != "data":
+            raise
+        return error.others
+
+
+def targets(facts: dict[Node, Facts], loaded: dict[str, images.Image]) -> tuple[dict[str, str], str]:
+    """Each node's image after the upgrade, and why the data nodes keep theirs, if they do. Pure."""
+    kept = "" if "data" in loaded else "their new one cannot be built"
+    if not kept and any(images.is_downgrade(loaded["data"], facts[node]) for node in facts if node.role == "data"):
+        kept = f"their new one has the kernel {loaded['data'].kernel}, which is older than theirs"
+    target = {node.name: permanent_image(facts[node]) if kept and node.role == "data" else loaded[node.role].id for node in facts}
+    releases = {name.rpartition(" ")[2] for name in (*target.values(), *map(permanent_image, facts.values()))}
+    if kept and len(releases) > 2:
+        raise ClientError(f"the data nodes must keep their image, because {kept}. They would fall two releases behind, so nothing is upgraded")
+    return target, kept and f"the data nodes keep their image, because {kept}"
+
+
 def run(transport: Transport, command: Command) -> str:
     command.allow("--images", "--back", "--timeout", "--pause", "--yes")
     back, trial_s, path = command.has("--back"), command.seconds("--timeout", TRIAL_S, least=10), transport.cluster.folder / RECORD
     if back and command.value("--images"):
         raise UsageError("expected either --images=DIR or --back")
-    loaded = {} if back else members.images_for(transport, command, {node.role for node in transport.cluster.vms})
+    loaded = {} if back else new_images(transport, command)
     facts = examine(transport)
     _, summary = members.current(transport)
     members.require_known(transport, summary)
@@ -138,13 +160,17 @@ def run(transport: Transport, command: Command) -> str:
     pause_s = members.balancer_seconds(command, summary)
     record = json.loads(path.read_bytes()) if path.exists() else {}
     now = {node.name: permanent_image(facts[node]) for node in facts}
-    target = now | images_before(transport, facts) if back else {node.name: loaded[node.role].id for node in facts}
+    target, kept = (now | images_before(transport, facts), "") if back else targets(facts, loaded)
     due = [node for node in facts if now[node.name] != target[node.name]]
+    if kept and not due:
+        raise ClientError(kept)
     if not due:
         return "all nodes have these images already"
     if lacking := [node.name for node in due if back and (target[node.name] or None) not in facts[node]["slots"].values()]:
         raise ClientError(f"{lacking[0]} no longer has its old image: name the old images with --images=DIR")
     say("\n".join(table([{"name": node.name, "old": now[node.name], "new": target[node.name]} for node in due], name="NODE", old="FROM", new="TO")))
+    if kept:
+        say(f"warning: {kept}")
     confirm(command, "These nodes will reboot, one at a time.")
 
     if not back and record.get("after") != target:
@@ -154,4 +180,7 @@ def run(transport: Transport, command: Command) -> str:
         keep_note(transport, node, facts[node], upgrade)
     for node in due:
         upgrade_node(transport, node, target[node.name], loaded.get(node.role), upgrade, trial_s, pause_s)
-    return f"{len(due)} nodes have changed their image"
+    done = f"{len(due)} nodes have changed their image"
+    if kept:
+        raise ClientError(f"{done}, but {kept}")
+    return done

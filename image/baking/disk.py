@@ -36,6 +36,8 @@ class Content(NamedTuple):
     seed: bytes | None
     drivers: bytes  # of drivers()
     program: bytes  # for the machines that `cluster create` takes over: the operator's may be an ARM
+    kernel: str  # as uname -r
+    unfit_kernel: str  # Debian's newest version, if the patches do not fit it
 
 
 def read_seed(path: str) -> bytes:
@@ -156,5 +158,6 @@ def write(folder: str, tools: Tools, content: Content) -> None:
     run([tools.path("/usr/bin/qemu-img"), "convert", "-f", "raw", "-O", "qcow2", str(out / "disk.raw"), str(out / "disk.qcow2")])
     checksums = {file: hashlib.blake2b((out / file).read_bytes()).hexdigest() for file in CHECKED}
     facts = {"id": name, "parts": content.parts, "memory_mib": content.memory_mib, "disk_mib": DISK_MIB, "command_line": command_line,
-             "blake2b": checksums, "drivers": content.drivers.decode().split()[::2]}
+             "blake2b": checksums, "drivers": content.drivers.decode().split()[::2], "kernel": content.kernel,
+             "unfit_kernel": content.unfit_kernel}
     (out / "image.json").write_text(json.dumps(facts, indent=1) + "\n", "utf-8")

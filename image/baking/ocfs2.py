@@ -20,6 +20,7 @@ from .command import run
 from .kmod import modinfo
 
 KERNEL_PACKAGE = re.compile(r"linux-image-\d+\.\d+\.\d+\+deb[\d.]+-amd64")
+GOOD = "-good-"  # in the name of a plan (debs.py)
 FOLDERS = {"ocfs2": "fs/ocfs2", "jbd2": "fs/jbd2", "nfsd": "fs/nfsd", "dlm": "fs/dlm", "drbd": "drivers/block/drbd"}  # in the kernel's source
 PATCHES = {module: sorted(glob.glob(f"{glob.escape(str(IMAGE))}/kernel/{module}/*.patch")) for module in FOLDERS}
 
@@ -42,6 +43,18 @@ def earlier_kernels(cache: str, version: str) -> list[tuple[str, list[str]]]:
         if older in source_of and is_older(older, version):
             found[older] = [f"{name}={older}" for name in (image, image.replace("-image-", "-headers-"), source_of[older])]
     return [(older, found[older]) for older in sorted(found, key=VERSION_ORDER, reverse=True)]
+
+
+def keep_as_good(debs, version: str) -> None:
+    """Notes the packages of a kernel that the patches fit. They stay in the cache when the archive drops them."""
+    shutil.copyfile(debs.plan_path, debs.plan_path + ".new")
+    os.replace(debs.plan_path + ".new", os.path.join(debs.archive.where, f"kernel{GOOD}{version}.plan"))
+
+
+def good_kernels(cache: str, version: str) -> list[str]:
+    """The versions before `version` that were noted so."""
+    names = (path.stem.partition(GOOD)[2] for path in pathlib.Path(Archive(cache).where).glob(f"kernel{GOOD}*.plan"))
+    return [older for older in names if is_older(older, version)]
 
 
 def _package(debs, test, what, version):

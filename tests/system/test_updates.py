@@ -69,6 +69,19 @@ def test_only_a_later_version_in_the_same_release_is_an_alarm(node):
     assert "libc6 2.36-9 has a security update" in node.log
 
 
+def test_an_older_kernel_is_an_alarm_that_hides_no_other(node):
+    """`cluster upgrade` does not help against it, so the alarm does not advise only that."""
+    image = [("libc6", "1", 13), ("linux-image-6.12.9+deb13-amd64", "6.12.9-1", 13)]
+    (node.folder / "packages.unfit").write_text("6.12.10-1")
+    held = "it keeps an older kernel, because the patches do not fit Debian's 6.12.10-1. Install a newer release of supervisor, and upgrade again"
+    assert node.check(image) == (f"updates: {held}", "cannot read the archive")
+    node.offer("trixie", [("libc6", "1"), ("linux-image-amd64", "6.12.10-1")])
+    assert node.check(image)[0] == f"updates: {held}"
+    node.offer("trixie", [("libc6", "2"), ("linux-image-amd64", "6.12.10-1")])
+    assert node.check(image)[0] == ("updates: 1 of its image's packages have security updates, such as libc6. "
+                                    f"Run `supervisor cluster upgrade`; {held}")
+
+
 def test_versions_are_ordered_as_by_dpkg(node):
     chance = random.Random(1)
 

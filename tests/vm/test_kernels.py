@@ -20,15 +20,20 @@ OLDER = types.SimpleNamespace(older_kernel=True)
 
 
 @pytest.fixture
-def archive(monkeypatch):
+def archive(monkeypatch, tmp_path):
     """Three kernels, of which the fix fits those in `fits`. What is chosen, and said."""
-    world = types.SimpleNamespace(fits=[], said=[], modules={})
+    world = types.SimpleNamespace(fits=[], said=[], modules={}, newest="6.1.3-1", older=["6.1.2-1", "6.1.1-1"])
+    monkeypatch.chdir(tmp_path)
 
     def kernel(_cache, packages, _options, name=""):
-        version = name.removeprefix("-") or "6.1.3-1"
-        assert packages["image-kernel"] == ([f"linux={version}"] if name else ["newest"])
+        debian = Archive("cache")
+        plan = pathlib.Path(debian.where, f"kernel{name}.plan")
+        if ocfs2.GOOD not in name:
+            plan.write_text(name.removeprefix("-") or world.newest)
+        version = plan.read_text()
+        assert packages["image-kernel"] == ([f"linux={version}"] if name == f"-{version}" else ["newest"])
         replaced = types.SimpleNamespace(version=version, replace=lambda module, path: world.modules.update({module: path}))
-        return None, {"Version": version}, replaced, "vmlinuz"
+        return types.SimpleNamespace(archive=debian, plan_path=str(plan)), {"Version": version}, replaced, "vmlinuz"
 
     def build(_cache, _debs, version, _release, _step, module):
         if version not in world.fits:
@@ -38,16 +43,25 @@ def archive(monkeypatch):
     monkeypatch.setattr(bake, "kernel", kernel)
     monkeypatch.setattr(bake, "step", world.said.append)
     monkeypatch.setattr(ocfs2, "build", build)
-    monkeypatch.setattr(ocfs2, "earlier_kernels", lambda *_: [("6.1.2-1", ["linux=6.1.2-1"]), ("6.1.1-1", ["linux=6.1.1-1"])])
+    monkeypatch.setattr(ocfs2, "earlier_kernels", lambda *_: [(version, [f"linux={version}"]) for version in world.older])
     return world
 
 
 @pytest.mark.parametrize("fits, chosen", [(["6.1.3-1", "6.1.2-1"], "6.1.3-1"), (["6.1.2-1", "6.1.1-1"], "6.1.2-1"), (["6.1.1-1"], "6.1.1-1")])
 def test_the_newest_kernel_that_the_fix_fits_is_taken(archive, fits, chosen):
     archive.fits = fits
-    assert bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)[1]["Version"] == chosen
+    record = bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)[1]
+    assert (record["Version"], record.get("Unfit", "")) == (chosen, "" if chosen == "6.1.3-1" else "6.1.3-1")
     assert archive.modules == {name: f"{name}-{chosen}.ko" for name in ("ocfs2", "jbd2", "nfsd", "dlm", "drbd")}
     assert [line for line in archive.said if "cannot be built" in line and "Hunk #6 FAILED" in line] == archive.said[::2]
+
+
+def test_the_last_good_kernel_is_taken_although_the_archive_has_dropped_it(archive):
+    archive.fits = ["6.1.3-1", "6.1.2-1"]
+    bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)
+    archive.newest = "6.1.10-1"
+    record = bake.kernel_with_ocfs2("cache", {"image-kernel": ["newest"]}, OLDER)[1]
+    assert (record["Version"], record.get("Unfit", "")) == ("6.1.3-1", "6.1.10-1")
 
 
 def test_an_older_kernel_is_not_taken_unasked(archive):

@@ -27,7 +27,7 @@ def test_an_upgrade_fails_no_request(hosting):
     cloud.environment["RELEASE"] = "next"
     with hosting.no_request_fails():
         print(hosting.do(*upgrade).stderr)
-    assert "--with=restic" in hosting.facts("data1")["image_options"]
+    assert "--with=restic" in hosting.facts("data1")["image_options"] and hosting.facts("data1")["kernel"].endswith("-amd64")
     assert {(facts["running"], facts["permanent"]) for facts in map(hosting.facts, MACHINES)} == {("b", "b")}
 
 

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "services/operation/machine/disk.h"
@@ -132,6 +133,7 @@ static void print_public_keys(bool *first)
 void facts_print_json(void)
 {
 	char boot_id[40], options[1024];
+	struct utsname system;
 	bool first = true;
 
 	small_file_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id", boot_id, sizeof(boot_id));
@@ -140,6 +142,8 @@ void facts_print_json(void)
 	json_bool(&first, "unjoined", access(MACHINE_SEED, F_OK) == 0);
 	json_bool(&first, "held", hold_is_on());
 	json_string(&first, "boot_id", boot_id);
+	if (uname(&system) == 0)
+		json_string(&first, "kernel", system.release);
 	json_number(&first, "memory_mib", (int64_t)image_memory_mib());
 	if (access(MACHINE_CONFIG "/node.conf", R_OK) == 0)
 		print_public_keys(&first);

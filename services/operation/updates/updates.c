@@ -1,9 +1,14 @@
 /*
  *   supervisor worker updates PACKAGES URL
  *
+ * PACKAGES.unfit exists if the image has an older kernel, because the patches did not fit the newest.
+ * It has the version of that one.
+ *
  * The lists' signatures are not checked: nothing is installed from them. A forged list can raise this
  * alarm, or hide it until the image is old.
  */
+#include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <sysexits.h>
@@ -13,6 +18,7 @@
 #include "services/operation/updates/feature.h"
 #include "services/operation/updates/packages.h"
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/worker/text.h"
 #include "src/worker/worker.h"
@@ -21,6 +27,7 @@
 #define RETRY_S	     3600
 #define OLD_DAYS     90 /* Debian's point releases have security fixes too, and come every 60 */
 #define FAILURES_MAX (3 * DAY_S / RETRY_S)
+#define KERNEL	     "linux-image-amd64"
 #define REMEDY	     "Run `supervisor cluster upgrade`"
 
 static bool compare_release(struct packages *packages, const char *archive, const char *release)
@@ -68,10 +75,10 @@ static bool compare(struct packages *packages, const char *archive)
 	return good;
 }
 
-static void report(const struct packages *packages, int failures)
+static void report(const struct packages *packages, const char *unfit, int failures)
 {
 	const long long days = time(NULL) / DAY_S - packages->chosen_day;
-	char alarm[256] = "";
+	char problem[256] = "", kernel[256] = "", alarm[sizeof(problem) + sizeof(kernel) + 16] = "";
 	const char *example = NULL;
 	size_t outdated = 0;
 
@@ -80,21 +87,29 @@ static void report(const struct packages *packages, int failures)
 		if (!one->outdated)
 			continue;
 		log_info("%s %s has a security update", one->name, one->version);
+		if (*unfit && strcmp(one->name, KERNEL) == 0)
+			continue;
 		example = one->name;
 		outdated++;
 	}
 	if (outdated)
-		text_format(alarm, sizeof(alarm),
-			    "updates: %zu of its image's packages have security updates, such as "
+		text_format(problem, sizeof(problem),
+			    "%zu of its image's packages have security updates, such as "
 			    "%s. " REMEDY,
 			    outdated, example);
 	else if (days > OLD_DAYS)
-		text_format(alarm, sizeof(alarm), "updates: its image is %lld days old. " REMEDY,
-			    days);
+		text_format(problem, sizeof(problem), "its image is %lld days old. " REMEDY, days);
 	else if (failures > FAILURES_MAX)
-		text_format(
-			alarm, sizeof(alarm),
-			"updates: cannot look for security updates. See `supervisor log updates`");
+		text_format(problem, sizeof(problem),
+			    "cannot look for security updates. See `supervisor log updates`");
+	if (*unfit)
+		text_format(kernel, sizeof(kernel),
+			    "it keeps an older kernel, because the patches do not fit Debian's %s. "
+			    "Install a newer release of supervisor, and upgrade again",
+			    unfit);
+	if (*problem || *kernel)
+		text_format(alarm, sizeof(alarm), "updates: %s%s%s", problem,
+			    *problem && *kernel ? "; " : "", kernel);
 	worker_alarm(alarm, false);
 	worker_status(failures ? "cannot read the archive" : "has compared %zu packages",
 		      packages->count);
@@ -103,6 +118,7 @@ static void report(const struct packages *packages, int failures)
 int updates_worker(int argc, char **argv)
 {
 	static struct packages packages;
+	char path[PATH_MAX], unfit[64];
 
 	if (argc != 3) {
 		log_warnx("usage: updates PACKAGES URL");
@@ -114,8 +130,10 @@ int updates_worker(int argc, char **argv)
 	if (!file || !packages_read(&packages, file))
 		fatalx("%s: expected the list of an image's packages", argv[1]);
 	fclose(file);
+	snprintf(path, sizeof(path), "%s.unfit", argv[1]);
+	small_file_read(AT_FDCWD, path, unfit, sizeof(unfit));
 	for (int failures = 0;; sleep(failures ? RETRY_S : DAY_S)) {
 		failures = compare(&packages, argv[2]) ? 0 : failures + 1;
-		report(&packages, failures);
+		report(&packages, unfit, failures);
 	}
 }
