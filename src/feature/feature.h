@@ -33,7 +33,7 @@ struct key_values {
 
 /* The same for KEYS_SITE. Many processes hold thousands of these. */
 struct site_values {
-	_Alignas(max_align_t) unsigned char bytes[640];
+	_Alignas(max_align_t) unsigned char bytes[768];
 };
 
 struct feature_keys {
