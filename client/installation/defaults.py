@@ -26,5 +26,5 @@ def added_to(text: str) -> str:
     top, *sections = cluster_file.sections(text)
     users = collections.Counter(map(user, sections))
     # Sites that share a user would share a port, and `site add` finds a free one anyway. A balancer may give all clients one address.
-    lines = missing(top, OF_SITES | {"ports": "", "client-requests": "", "client-connections": ""})
+    lines = missing(top, OF_SITES | {"ports": "", "client-requests": "", "client-connections": "", "login-limit": ""})
     return f"{top.rstrip()}\n{lines}\n" + "".join(map(adapted, sections))

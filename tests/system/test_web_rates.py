@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-from front import both_ways
+from front import Front, both_ways
 from supervised import BINARY, wait_for
 from test_web_guards import put
-from test_web_server import CLUSTER, pytestmark  # noqa: F401
+from test_web_server import CLUSTER, Site, pytestmark  # noqa: F401
 
 KEYS = {"a": "", "b": "user = 1001\nrewrite = front-controller\nrate-limit = /search 3/24h\nlogin-limit = 3/24h\npassword = /staff /.staff",
         "c": "rate-limit = / 1/24h", "d": "login-limit = none", "e": "rate-limit = *.php 1/s"}
@@ -94,6 +94,29 @@ def test_only_wrong_passwords_count_and_at_the_limit_none_is_checked(site):
     for _ in range(5):
         assert (status(site, "203.0.113.50", "/staff"), enter(b"password"), enter(b"password", method="POST", body=iter([b"x"]))) == (401, 200, 200)
     assert [enter(word) for word in (b"a", b"b", b"password", b"c", b"password")] == [401, 401, 200, 401, 429]
+
+
+@pytest.mark.parametrize("server", [Site, Front], ids=["direct", "front"])
+def test_guesses_at_many_sites_count_together(server):
+    def post(client, name):
+        return status(site, client, "/xmlrpc.php", host=f"{name}.example", method="POST", body=b"pwd=x")
+
+    def enter(client):
+        return status(site, client, "/staff", Authorization="Basic " + base64.b64encode(b"ops:password").decode())
+
+    text = SITES.replace("rate-limit = / 1/24h", "").replace("rate-limit = *.php 1/s", "login-limit = 500/1h")
+    with server("login-limit = 4/24h\n" + text) as site:
+        for name in KEYS:
+            put(site, f"{name}.example", "xmlrpc.php", "<?php")
+        assert [post("203.0.113.60", name) for name in "abcabc"] == [200] * 4 + [429] * 2
+        assert [post("203.0.113.60", name) for name in "de"] == [200] * 2, "these sites allow more"
+        assert status(site, "203.0.113.60", "/xmlrpc.php") == 200
+        assert [post("203.0.113.61", name) for name in "bbbbbac"] == [200, 200, 200, 429, 429, 200, 429]
+        assert {post("127.0.0.2", name) for name in "acacac"} == {200}, "a php node"
+        put(site, "b.example", ".staff", "ops:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n")
+        clients = (f"2001:db8:2:{number:x}::" for number in range(65536))
+        wait_for("the password file", lambda: enter(next(clients)) == 200)
+        assert {enter("203.0.113.62") for _ in range(9)} == {200}
 
 
 @pytest.mark.parametrize("line, expected", [("rate-limit = 60/1m", "a path and a rate"), ("rate-limit = / 60", "REQUESTS/TIME"),

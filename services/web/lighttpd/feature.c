@@ -10,7 +10,7 @@
 static const struct web_settings top_defaults = {.balance = "least-connection"};
 /* 500 is a quarter of lighttpd's connections. */
 static const struct web_site site_defaults = {
-	.root = "", .requests = 500, .login_limit = "30/300000"};
+	.root = "", .requests = 500, .login_limit = LOGIN_LIMIT_DEFAULT};
 
 struct site_place web_site_place(const struct cluster_share *site)
 {

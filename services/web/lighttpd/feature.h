@@ -9,8 +9,9 @@
 
 extern const struct feature lighttpd_feature;
 
-#define PASSWORD_FILE_MAX 200
-#define FOR_NOW		  "302:" /* before the target of a temporary redirect; errors.lua removes it */
+#define PASSWORD_FILE_MAX   200
+#define LOGIN_LIMIT_DEFAULT "30/300000"
+#define FOR_NOW		    "302:" /* before the target of a temporary redirect; errors.lua removes it */
 
 struct web_settings {
 	const char *balance; /* of sites that do not set it */
@@ -20,6 +21,7 @@ struct web_settings {
 	struct words proxies;	     /* addresses, maybe with a prefix length */
 	uint32_t client_requests;    /* concurrent ones on a web node; 0: no limit */
 	uint32_t client_connections; /* the same */
+	const char *login_limit;     /* over all sites; as in struct web_site */
 };
 
 static inline struct web_settings *web_settings(const struct cluster *cluster)

@@ -117,11 +117,13 @@ static bool set_rate_limit(struct parser *parser, const struct place *place, con
 
 static bool set_login_limit(struct parser *parser, const struct place *place, const char *value)
 {
-	struct web_site *web = web_site(parser_site(parser));
+	const char **limit = parser->section == SECTION_TOP
+				     ? &web_settings(parser->cluster)->login_limit
+				     : &web_site(parser_site(parser))->login_limit;
 	const bool none = strcasecmp(value, "none") == 0;
 
-	web->login_limit = none ? NULL : parse_rate(parser, place, value);
-	return none || web->login_limit;
+	*limit = none ? NULL : parse_rate(parser, place, value);
+	return none || *limit;
 }
 
 static bool set_root(struct parser *parser, const struct place *place, const char *value)
@@ -318,6 +320,9 @@ const struct key web_top_keys[] = {
 	 0, KIND_NUMBER, .at = AT(client_connections), .least = 1, .most = UINT16_MAX,
 	 .none = "none", .words = "connections",
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
+	{"login-limit", "`none`",
+	 "login attempts of one client address over all sites, such as `60/10m`",
+	 .set = set_login_limit},
 	{0},
 };
 #undef AT

@@ -21,6 +21,11 @@ static bool caches_apache(const struct cluster *cluster)
 	return cluster_any_site(cluster, is_cached_apache);
 }
 
+static bool counts_all_logins(const struct cluster *cluster)
+{
+	return web_settings(cluster)->login_limit;
+}
+
 /* Either hands a site's rules to the scripts. Before them, each key had a variable of its own. */
 #define GUARDS	  CONF "%{share.rules}", CONF "behind.lua"
 #define WEB_RULES CONF "web-rules.lua", CONF "behind.lua"
@@ -50,6 +55,7 @@ const struct override_rule web_override_rules[] = {
 	{"requests", {SERVED "site.requests"}, NULL},
 	{"rate-limit", {SERVED "site.rates"}, NULL},
 	{"login-limit", {SERVED "site.logins"}, NULL},
+	{"login-limit", {SERVED "site.all_logins"}, counts_all_logins},
 	{"client-requests", {SERVED "\"client-requests\""}, NULL},
 	{"dashboard", {SERVED "site.dashboard"}, NULL},
 	{"idle-stop", {SERVED "site.store"}, NULL},

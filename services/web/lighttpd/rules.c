@@ -55,6 +55,20 @@ static void put_behind(FILE *out, const struct cluster_share *site)
 		put_rule(out, "password-file", web->passwords.word[i]);
 }
 
+static double per_ms(const char *rate)
+{
+	return strtod(rate, NULL) / strtod(strchr(rate, '/') + 1, NULL);
+}
+
+/* A site that allows more than the default needs them, and counts alone. */
+static void put_logins(FILE *out, const char *own, const char *of_all)
+{
+	if (own)
+		put_rule(out, "login-limit", own);
+	if (own && of_all && per_ms(own) <= per_ms(LOGIN_LIMIT_DEFAULT))
+		put_rule(out, "all-logins", of_all);
+}
+
 char *site_rules(struct arena *arena, const struct cluster *cluster,
 		 const struct cluster_share *site)
 {
@@ -86,8 +100,7 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 		put_rule(out, "suspended", "");
 	if (web_site(site)->dashboard)
 		put_rule(out, "dashboard", "");
-	if (web_site(site)->login_limit)
-		put_rule(out, "login-limit", web_site(site)->login_limit);
+	put_logins(out, web_site(site)->login_limit, top->login_limit);
 	put_each(out, "rate-limit", &web_site(site)->rate_limits, 1);
 	put_each(out, "closed", &web_site(site)->closed, 1);
 	put_each(out, "no-php", &web_site(site)->no_php, 1);

@@ -9,6 +9,7 @@
  *   rewrite                  if the site has any front controller
  *   closed, no-php           once for each pattern
  *   rate-limit, login-limit  as in struct web_site
+ *   all-logins               the cluster's `login-limit`, if it applies to the site
  *   password                 once for each path, in the order of the site's `passwords`
  *   front-controller         once for each folder of `front-controllers`
  *   redirect                 twice for each: from, to
