@@ -85,9 +85,9 @@ static void hash(uint64_t digest[2], const void *data, size_t bytes, const uint6
 
 /*
  * What a part of the file says is the sum of its lines' digests: so their order does not count, nor
- * comments, nor blanks; that of the sections does.
+ * comments, nor blanks; that of the sections does. Returns the digest of the line alone.
  */
-static void note(struct parser *parser, uint8_t parts, const char *key, const char *value)
+static uint64_t note(struct parser *parser, uint8_t parts, const char *key, const char *value)
 {
 	const uint64_t place[2] = {parser->section,
 				   parser->section == SECTION_TOP ? 0 : *entries(parser)};
@@ -96,11 +96,10 @@ static void note(struct parser *parser, uint8_t parts, const char *key, const ch
 	hash(of_key, key, strlen(key), (uint64_t[2]){0});
 	hash(of_line, value, strlen(value), of_key);
 	hash(digest, place, sizeof(place), of_line);
-	if (parser->section == SECTION_SHARE)
-		parser_site(parser)->digest = parser_site(parser)->digest * 31 + of_line[0];
 	for (size_t part = 0; part < CLUSTER_PARTS; part++)
 		for (size_t i = 0; parts >> part & 1 && i < sizeof(digest) / sizeof(*digest); i++)
 			parser->cluster->part[part][i] += digest[i];
+	return of_line[0];
 }
 
 /* A site's section is called by its main host name. */
@@ -170,7 +169,9 @@ bool cluster_section_begin(struct parser *parser, const struct line *line)
 		parser->section_line = line->number;
 		memset(parser->key_line[i], 0, sizeof(parser->key_line[i]));
 		/* That it is there counts as well. */
-		note(parser, sections[i].parts, "", present(parser));
+		const uint64_t of_name = note(parser, sections[i].parts, "", present(parser));
+		if (i == SECTION_SHARE)
+			parser_site(parser)->digest = of_name;
 		return true;
 	}
 	place.key = "section";
@@ -228,8 +229,11 @@ void cluster_key_set(struct parser *parser, const struct line *line)
 					 parser->key_line[parser->section]);
 	if (!key || !set_value(parser, key, &place, line))
 		return;
-	note(parser, key->parts ? key->parts : sections[parser->section].parts, key->name,
-	     line->value);
+	const uint64_t of_line =
+		note(parser, key->parts ? key->parts : sections[parser->section].parts, key->name,
+		     line->value);
+	if (parser->section == SECTION_SHARE && !(key->flags & SAME_PAGES))
+		parser_site(parser)->digest = parser_site(parser)->digest * 31 + of_line;
 	note_user(parser, key, line->value);
 }
 

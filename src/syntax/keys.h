@@ -46,7 +46,8 @@ enum key_flag {
 	BARE = 1 << 4, /* words that hold no variables: a percent sign is one */
 	/* In cluster.conf: commas part its words too, as they do those of every key with `each`. */
 	COMMAS = 1 << 5,
-	KEY_FLAGS = 6, /* so many bits; those of one table alone come after them */
+	SAME_PAGES = 1 << 6, /* of a site: it is not in the digest, so cached pages stay */
+	KEY_FLAGS = 7,	     /* so many bits; those of one table alone come after them */
 };
 
 /* A table of them ends with a row without a name. */

@@ -11,7 +11,7 @@ from supervised import BINARY, source_of
 
 pytestmark = test_web_server.pytestmark
 RELEASED = pathlib.Path(__file__).with_name("released")
-TOP_KEYS = "php-version = 8.4\nhtaccess-deny = yes\nclient-requests = 50\nproxy-protocol-from = 192.0.2.1\n"
+TOP_KEYS = "login-limit = 9/1m\nphp-version = 8.4\nhtaccess-deny = yes\nclient-requests = 50\nproxy-protocol-from = 192.0.2.1\n"
 SITE_KEYS = """htaccess = yes
 shell = yes
 old-path = /home/shop
@@ -54,6 +54,8 @@ def released(*names):
     ("served.lua.in", "htaccess = yes", "", "htaccess of a.example"),
     ("served.lua.in", "htaccess = No\npassword = /c /.htpasswd\nidle-stop = 1m", "htaccess-deny = no\n", None),
     ("served.lua.in", "", "htaccess-deny = yes\n", "htaccess-deny of cluster.conf"),
+    ("served.lua.in", "login-limit = 5/1m", "", None),
+    ("served.lua.in", "", "login-limit = 5/1m\n", "login-limit of cluster.conf"),
     ("behind.lua.in", "htaccess = yes\nidle-stop = 1m", "", None),
     ("behind.lua.in", "htaccess = yes\npage-cache = 1m", "", "htaccess of a.example"),
     ("lighttpd.conf.in", "password = /c /.htpasswd\nclosed = /a\nhttps = redirect\nrequests = 500\nlogin-limit = none", "", None),
@@ -63,6 +65,12 @@ def released(*names):
 def test_a_released_template_is_refused_only_beside_a_key_that_it_would_ignore(tmp_path, name, keys, top, refused):
     errors = check(tmp_path, released(name), keys, top)
     assert (f"{name}: found no" in errors and f"for the key {refused}." in errors) if refused else not errors, errors
+
+
+def test_a_block_needs_nginx_and_a_template_that_knows_it(tmp_path):
+    assert "expected front-proxy = yes" in check(tmp_path, {}, "block-agent = EvilBot")
+    old = {"nginx/nginx.conf.in": (RELEASED / "nginx.conf.in").read_text()}
+    assert "for the key block-agent of a.example" in check(tmp_path, old, "block-agent = EvilBot", "front-proxy = yes\n")
 
 
 def test_a_line_in_a_comment_asks_for_no_password(tmp_path):
@@ -76,7 +84,7 @@ def test_a_service_file_counts_in_any_folder(tmp_path, folder):
     assert "for the key sockets of a.example" in check(tmp_path, {f"{folder}site-limits.service": text}, "sockets = 200")
 
 
-@pytest.mark.parametrize("keys, top", [("", ""), ("idle-stop = 1m\npage-cache = 1m", "client-connections = 50\n")])
+@pytest.mark.parametrize("keys, top", [("", ""), ("idle-stop = 1m\npage-cache = 1m", "client-connections = 50\nblock = 192.0.2.9\n")])
 def test_copies_of_the_built_in_files_enforce_every_key(tmp_path, keys, top):
     """A rule's text must stay in its file."""
     files = {f"{path.parent.name}/{path.name}": path.read_text() for feature in ("lighttpd", "nginx", "php-cgi", "limits")

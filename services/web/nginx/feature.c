@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "services/web/lighttpd/feature.h"
+#include "services/web/nginx/blocks.h"
 #include "services/web/page-cache/feature.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
@@ -69,6 +70,11 @@ static void resolve(struct parser *parser)
 		      cluster->idle_stop_ms || cluster_any_site(cluster, needs_nginx);
 	for (size_t i = 0; i < cluster->share_count; i++)
 		cluster->share[i].behind_nginx = web->front;
+	/* These do not imply it: a block must never restart the web servers. */
+	if (!web->front && cluster_has_blocks(cluster))
+		config_report_add(parser->report, parser->file, 0,
+				  "found block, block-agent or block-query, expected front-proxy = "
+				  "yes too: lighttpd alone blocks nothing");
 }
 
 static const struct worker workers[] = {
@@ -84,10 +90,14 @@ static bool has_nginx(const struct cluster *cluster)
 static const struct override_rule override_rules[] = {
 	{"client-connections", {"nginx/nginx.conf.in:client-connections}"}, NULL},
 	{"proxy-protocol-from", {"nginx/nginx.conf.in:proxy_protocol"}, has_nginx},
+	{"block block-agent block-query", {"nginx/nginx.conf.in:if ($blocked)"}, NULL},
+	{"block block-agent block-query", {"nginx/sites.conf.in:%{share.block}"}, NULL},
 	{0},
 };
 
 const struct feature nginx_feature = {
+	.keys[KEYS_TOP] = {block_top_keys, sizeof(struct blocks), NULL},
+	.keys[KEYS_SITE] = {block_site_keys, sizeof(struct blocks), NULL},
 	.resolve = resolve,
 	.override_rules = override_rules,
 	.variables = nginx_variables,

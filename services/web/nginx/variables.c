@@ -9,6 +9,7 @@
 #include "services/node/network/feature.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
+#include "services/web/nginx/blocks.h"
 #include "services/web/nginx/budget.h"
 #include "services/web/nginx/feature.h"
 #include "services/php/php-cgi/feature.h"
@@ -297,6 +298,17 @@ static bool read_text_types(struct expansion *e)
 			       "application/atom+xml application/wasm image/svg+xml");
 }
 
+static bool read_blocking(struct expansion *e)
+{
+	return !cluster_has_blocks(e->cluster) || variable_add(e, "");
+}
+
+static bool read_blocking_sites(struct expansion *e)
+{
+	return variable_add_all_sites(e, site_has_blocks);
+}
+
+#define AT(member) offsetof(struct blocks, member)
 const struct variable nginx_variables[] = {
 	{"nginx", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"access-logs", OF_CLUSTER, FORM_LIST, .read = read_service},
@@ -329,6 +341,14 @@ const struct variable nginx_variables[] = {
 	{"front.busy", OF_CLUSTER, FORM_VALUE, .read = read_threshold},
 	{"front.crowded", OF_CLUSTER, FORM_VALUE, .read = read_threshold},
 	{"front.request-limits", OF_CLUSTER, FORM_LIST, .read = read_request_limits},
+	{"blocking", OF_CLUSTER, FORM_LIST, .read = read_blocking},
+	{"block", OF_CLUSTER, FORM_WORDS, .at = AT(networks)},
+	{"block-agent", OF_CLUSTER, FORM_WORDS, .at = AT(agents)},
+	{"block-query", OF_CLUSTER, FORM_WORDS, .at = AT(queries)},
+	{"sites.blocking", OF_CLUSTER, FORM_LIST, .read = read_blocking_sites},
+	{"share.block", OF_SITE, FORM_WORDS, .at = AT(networks)},
+	{"share.block-agent", OF_SITE, FORM_WORDS, .at = AT(agents)},
+	{"share.block-query", OF_SITE, FORM_WORDS, .at = AT(queries)},
 	{"share.request-limit", OF_SITE, FORM_VALUE, .read = read_request_limit},
 	{"share.version", OF_SITE, FORM_VALUE, .read = read_version},
 	{0},
