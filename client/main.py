@@ -90,6 +90,8 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "support":
         refuse_extras(command, 1)
         return answer(command, support.run(transport, next(iter(command.arguments), None)))
+    if command.verb == "outgoing" and command.node in (None, "all"):
+        return all_nodes.run(transport, command, "php")
     if command.node == "all" or bare and command.verb in ON_ALL_NODES or command.verb == "ps" and not command.node:
         return all_nodes.run(transport, command)
     request = one_node.prepare(command)

@@ -22,4 +22,4 @@ lock-down = yes
 # The modules of share@: the first site may start after the lock-down.
 services = module@nfsv4 module@tcp_diag
 # Of several alarms the first service's is shown to the other nodes: name servers and updates come last.
-services = log kernel names network clock gossip settings agent %{operator} cachefiles php-versions share@%{shares} php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} cron@%{shares.cron} command@%{shares} ssh@%{ssh} transfer@%{shares.ssh} turn-away monitor metrics@%{metrics-port} %{syslog} memory site-limits runaways nameserver@%{nameservers} %{updates}
+services = log kernel names network clock gossip settings agent %{operator} cachefiles php-versions %{outgoing} share@%{shares} php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} cron@%{shares.cron} command@%{shares} ssh@%{ssh} transfer@%{shares.ssh} turn-away monitor metrics@%{metrics-port} %{syslog} memory site-limits runaways nameserver@%{nameservers} %{updates}

@@ -53,10 +53,10 @@ def follow(transport: Transport, node: Node, words: list[str], output: Output) -
         return error.code if transport.closed.is_set() else output.error(node, error)
 
 
-def collect(transport: Transport, words: list[str], output: Output) -> int:
+def collect(transport: Transport, nodes: list[Node], words: list[str], output: Output) -> int:
     """In the order of the cluster file."""
     worst = 0
-    for future, node in for_each(transport.cluster.vms, lambda node: transport.capture(node, words, None)).items():
+    for future, node in for_each(nodes, lambda node: transport.capture(node, words, None)).items():
         try:
             done = future.result()
             output.write(node, 1, done.stdout)
@@ -69,15 +69,17 @@ def collect(transport: Transport, words: list[str], output: Output) -> int:
     return worst
 
 
-def run(transport: Transport, command: Command) -> int:
+def run(transport: Transport, command: Command, role: str | None = None) -> int:
     row = tables.find(command) or tables.Row()
     if row.once or row.asks:
         raise UsageError("this command runs on one node only: leave out --node=all")
     if row.disrupts and not command.has("--yes"):
         raise UsageError(f"{command.verb} on all nodes at once can take all sites offline; --yes does it")
     words = [word for word in command.words if word != "--yes"]
-    nodes = transport.cluster.vms
+    nodes = [node for node in transport.cluster.vms if role in (None, node.role)]
+    if not nodes:
+        raise ClientError(f"the cluster has no {role} node")
     output = Output(nodes, command.has("--json"))
     if command.has("--follow", "-f", "--watch"):
         return max(future.result() for future in for_each(nodes, lambda node: follow(transport, node, words, output)))
-    return collect(transport, words, output)
+    return collect(transport, nodes, words, output)

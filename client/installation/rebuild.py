@@ -70,7 +70,8 @@ class Rebuild:
         given = [cluster_file.pair(line)[0] for line in order.top.splitlines()]
         order.top = cluster_file.without(order.top, ["backup"]) + cluster_file.without(self.top, ["backup", *given])
         order.top += f"backup = {self.repository}\n"
-        order.top += defaults.missing(order.top, {"php-version": "8.2", "private-networks": "open"})  # what a file without the keys means
+        # What a file without the keys means.
+        order.top += defaults.missing(order.top, {"php-version": "8.2", "private-networks": "open", "port-25": "open"})
         order.site = next(iter(self.sites))
         order.sites = "".join(cluster_file.without(section, ["address", "seed", "suspended"]).rstrip()
                               + f"\naddress = nfs-{'ab'[number % 2]}\nsuspended = empty\n\n" for number, section in enumerate(self.sites.values()))

@@ -16,6 +16,7 @@
 static const struct option options[] = {
 	{"--accounts", "DIR", NULL, PLACE(accounts), "directory of passwd and group (/etc)"},
 	{"--as-of", "TIME", NULL, PLACE(as_of), "use the last backup up to this time, in UTC"},
+	{"--at", "TIME", NULL, PLACE(at), "only within ten minutes of this time, in UTC"},
 	{"--back", NULL, NULL, PLACE(back), "return to the previous state"},
 	{"--check", NULL, NULL, PLACE(check), "only show what would change"},
 	{"--cluster", NULL, NULL, PLACE(cluster), "ask all nodes, as -H does"},
@@ -48,6 +49,7 @@ static const struct option options[] = {
 	{"--suspended", NULL, NULL, PLACE(suspended), "leave the site suspended"},
 	{"--timeout", "SECONDS", NULL, PLACE(for_client),
 	 "time for a node to get ready (create: 900, upgrade: 600)"},
+	{"--to", "ADDRESS", NULL, PLACE(to), "only connections to this IP address"},
 	{"--watch", NULL, NULL, PLACE(watch), "print events as they happen"},
 	{"--yes", NULL, NULL, PLACE(yes), "do not ask for confirmation"},
 	/* These are every verb's. */

@@ -15,7 +15,7 @@ struct client_options {
 	bool brief;	     /* no option: `apply` omits what each node would start */
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;
-	const char *since, *grep, *as_of, *path;
+	const char *since, *grep, *as_of, *at, *to, *path;
 	const char *for_client; /* client/ reads these options itself */
 	const char *about;	/* whom an answer is about, where that is not clear; else NULL */
 	const char *argument[CLIENT_ARGUMENTS_MAX]; /* what is no option */

@@ -113,15 +113,8 @@ int netlink_error_of(const struct netlink_answer *answer)
 	return -error;
 }
 
-struct attribute {
-	uint16_t type;
-	const uint8_t *data;
-	size_t bytes;
-};
-
-/* As netlink_next, for the attributes in payload[0..bytes). */
-static int attribute_next(const uint8_t *payload, size_t bytes, size_t *offset,
-			  struct attribute *attribute)
+int netlink_next_attribute(const uint8_t *payload, size_t bytes, size_t *offset,
+			   struct netlink_attribute *attribute)
 {
 	struct rtattr header;
 
@@ -145,7 +138,7 @@ static int attribute_next(const uint8_t *payload, size_t bytes, size_t *offset,
 bool netlink_read_link(const struct netlink_answer *answer, struct netlink_link *link)
 {
 	struct ifinfomsg info;
-	struct attribute attribute;
+	struct netlink_attribute attribute;
 	size_t offset = sizeof(info);
 	int more;
 
@@ -154,7 +147,8 @@ bool netlink_read_link(const struct netlink_answer *answer, struct netlink_link 
 	memcpy(&info, answer->payload, sizeof(info));
 	*link = (struct netlink_link){.index = info.ifi_index, .flags = info.ifi_flags};
 
-	while ((more = attribute_next(answer->payload, answer->bytes, &offset, &attribute)) == 1) {
+	while ((more = netlink_next_attribute(answer->payload, answer->bytes, &offset,
+					      &attribute)) == 1) {
 		if (attribute.type == IFLA_IFNAME) {
 			size_t length = strnlen((const char *)attribute.data, attribute.bytes);
 			if (length == 0 || length >= sizeof(link->name))
@@ -172,7 +166,7 @@ bool netlink_read_link(const struct netlink_answer *answer, struct netlink_link 
 bool netlink_read_address(const struct netlink_answer *answer, struct netlink_address *address)
 {
 	struct ifaddrmsg info;
-	struct attribute attribute;
+	struct netlink_attribute attribute;
 	size_t offset = sizeof(info);
 	bool found = false;
 	int more;
@@ -187,7 +181,8 @@ bool netlink_read_address(const struct netlink_answer *answer, struct netlink_ad
 	*address = (struct netlink_address){.index = (int)info.ifa_index,
 					    .length = info.ifa_prefixlen};
 
-	while ((more = attribute_next(answer->payload, answer->bytes, &offset, &attribute)) == 1) {
+	while ((more = netlink_next_attribute(answer->payload, answer->bytes, &offset,
+					      &attribute)) == 1) {
 		/* IFA_LOCAL is the own address; IFA_ADDRESS is the peer's on a point-to-point link.
 		 */
 		if (attribute.type == IFA_LOCAL && attribute.bytes == sizeof(address->address)) {

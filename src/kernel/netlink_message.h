@@ -46,6 +46,12 @@ struct netlink_answer {
 	size_t bytes;
 };
 
+struct netlink_attribute {
+	uint16_t type;
+	const uint8_t *data;
+	size_t bytes;
+};
+
 struct netlink_link {
 	int index;
 	uint32_t flags; /* IFF_UP, IFF_RUNNING, … */
@@ -66,6 +72,9 @@ struct netlink_address {
  */
 int netlink_next(const uint8_t *buffer, size_t bytes, size_t *offset,
 		 struct netlink_answer *answer);
+/* The same for the attributes in payload[0..bytes). */
+int netlink_next_attribute(const uint8_t *payload, size_t bytes, size_t *offset,
+			   struct netlink_attribute *attribute);
 /* NLMSG_ERROR: the errno that it carries, 0 = acknowledged; -1: malformed. */
 int netlink_error_of(const struct netlink_answer *answer);
 /* RTM_NEWLINK / RTM_NEWADDR or RTM_DELADDR (IPv4). False: malformed, or not of that kind. */

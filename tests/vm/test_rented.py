@@ -156,6 +156,27 @@ def test_a_site_reaches_the_metadata_service_only_if_the_operator_allows_it(host
             wait_for("the new rule", lambda: reaches(METADATA, 80) == "open")
 
 
+def test_an_abuse_report_leads_to_the_site_and_a_key_stops_it(hosting):
+    def reaches(port):
+        return hosting.page(f"/reach.php?host={OPERATOR}&port={port}")[1]
+
+    def found():
+        lines = hosting.do("outgoing", "--to", OPERATOR, "--at", "1m", "--json").stdout.splitlines()
+        return {(row["site"], row["port"], row["result"]) for line in lines for row in json.loads(line)["output"]["connections"]}
+
+    text = re.sub(r"(?m)^#: version.*\n", "", hosting.do("config").stdout)
+    with socket.create_server((OPERATOR, 25)), socket.create_server((OPERATOR, 6667)):
+        assert (reaches(25), reaches(6667)) == ("closed", "open")
+        wait_for("the records", lambda: found() >= {(SITE, 25, "refused"), (SITE, 6667, "sent")})
+        for name in ("php1", "php2"):
+            assert "cannot write" not in hosting.do("--node", name, "why", code=None).stdout
+        with hosting.no_request_fails():
+            hosting.do("apply", "-", "--yes", input=text.replace(f"[site {SITE}]\n", f"[site {SITE}]\noutgoing = none\nblock-query = evil=\n"))
+            wait_for("the limit", lambda: reaches(6667) == "closed")
+            wait_for("the block", lambda: hosting.page("/?evil=1")[0] == 403)
+            hosting.do("apply", "-", "--yes", input=text)
+
+
 def test_a_data_node_that_pauses_for_two_seconds_or_has_a_throttled_disk_is_not_reset(hosting):
     boots = [hosting.facts(name)["boot_id"] for name in ("data1", "data2")]
     with hosting.no_request_fails():

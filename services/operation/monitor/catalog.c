@@ -39,6 +39,7 @@ static const struct metric {
 	{"site_memory_limit_bytes", "gauge", "The key total-memory."},
 	{"site_file_bytes_per_second", "gauge",
 	 "Traffic with the file server in the last five seconds."},
+	{"site_outgoing_connections_total", "counter", "Connections and datagrams to the outside."},
 	{"site_database_queries", "gauge", "Statements that the database server runs now."},
 	{"site_disk_bytes", "gauge", "Size of the files of the site's user."},
 	{"site_quota_bytes", "gauge", "The key quota; 0 for none."},
