@@ -89,6 +89,8 @@ def read_zone(account: Account, domain: str, text: str) -> None:
             account.leave(f"INCOMING MAIL: the MX record of {domain} leads to {target}, which moves. Change it first")
     if "v=spf1" in text:
         account.leave(f"the SPF record of {domain}: it must allow the cluster's mail relay")
+    if "v=dkim1" in text.lower():
+        account.leave(f"the DKIM signature of {domain}: the cluster's mail relay must sign for it now")
 
 
 def read_limits(account: Account, text: str) -> None:

@@ -97,7 +97,7 @@ static const struct verb last_verbs[] = {
 static const char *const alias[][2] = {
 	{"--help", "help"}, {"-h", "help"}, {"--version", "version"}};
 
-#define ROWS_MAX 128
+#define ROWS_MAX 192
 
 /* Returns the new number of rows. */
 static size_t append(struct verb *joined, size_t count, const struct verb *table)

@@ -2,9 +2,11 @@
 
 Each message that it takes becomes a file in the directory: from, to, then the message. `nobody@…` is refused for good, `busy@…` for now.
 After the text, `spam@…` is refused for good, `full@…` for now, `cut@…` loses the connection, and `slow@…` gets no response.
+`typo@…` is refused with a code that blames the recipient. While the directory has a file `response`, each message gets that.
 """
 
 import asyncio
+import contextlib
 import json
 import os
 import ssl
@@ -22,6 +24,8 @@ class Relay:
     async def handle_RCPT(self, _server, _session, envelope, address, _options):  # noqa: N802
         if address.startswith("nobody@"):
             return "550 no such user"
+        if address.startswith("typo@"):
+            return "550 5.1.1 no such user"
         if address.startswith("busy@"):
             return "451 try again later"
         envelope.rcpt_tos.append(address)
@@ -29,6 +33,8 @@ class Relay:
 
     async def handle_DATA(self, server, session, envelope):  # noqa: N802
         name = envelope.rcpt_tos[0].partition("@")[0]
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.directory, "response"), encoding="utf-8", newline="") as file:
+            return file.read()
         if name == "cut":
             server.transport.abort()
         if name in ("cut", "slow"):

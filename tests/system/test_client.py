@@ -93,8 +93,8 @@ class Operated(Sites):
         return self.nodes[node].ctl("log", "operator", "--lines=1000").stdout
 
 
-@pytest.fixture(scope="module")
-def running(image_programs):
+@contextlib.contextmanager
+def operated(kind):
     for name in ("passwd", "group"):  # in the overlay
         with open(f"/etc/{name}", "a", encoding="utf-8") as file:
             file.write(re.search(r"_operator:.*\n", pathlib.Path(TOP, "image/root/common/etc", name).read_text())[0])
@@ -102,12 +102,18 @@ def running(image_programs):
         if not os.path.exists("/data"):
             os.mkdir("/data")
             undo.callback(os.rmdir, "/data")
-        cluster = undo.enter_context(Operated())
+        cluster = undo.enter_context(kind())
         try:
             cluster.prepare()
         except AssertionError:
             print(cluster.nodes["data1"].ctl("status").stdout, cluster.nodes["data1"].ctl("log", "operator-ssh").stdout)
             raise
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def running(image_programs):
+    with operated(Operated) as cluster:
         yield cluster
 
 

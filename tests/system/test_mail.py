@@ -6,6 +6,7 @@ import importlib.util
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -20,11 +21,15 @@ from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
 
 PAGE = """<?php
 $headers = ['Cc' => '"Last, First" <first@x.example>', 'Bcc' => 'hidden@x.example', 'Reply-To' => 'Anna <anna@x.example>'];
-echo json_encode([mail("Bert <bert@x.example>, nobody@x.example", "Order\\nBcc: forged@x.example", "Twelve boxes\\n.\\nÄ", $headers),
+echo json_encode([mail("Bert <bert@x.example>, nobody@x.example", "Order\\nBcc: forged@x.example", "Twelve boxes\\n.\\nÄ", $headers,
+    "-f'bounces@b.example'"),
     mail('busy@x.example', 'Later', 'x', "From: shop@b.example\\r\\nX-Mailer: me"), mail('', 'To nobody', 'x'), function_exists('mail')]);
 """
 
-TWO = "<?php echo json_encode([mail('one@x.example', 'a', 'a'), mail('two@x.example', 'b', 'b')]);"
+TWO = "<?php $_SERVER = []; putenv('SCRIPT_FILENAME=index.php'); ini_set('mail.add_x_header', '0'); require 'lib/send.php';"
+SEND = """<?php
+echo json_encode([eval("return mail('one@x.example', 'a', 'a', 'X-Queue-Script: index.php');"),
+    mail('two@x.example', 'b', 'b')]);"""
 
 needs_relay = pytest.mark.skipif(
     SANITIZED or not importlib.util.find_spec("aiosmtpd"),
@@ -64,7 +69,7 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
     services = {"lighttpd": shipped("lighttpd"), "php-cgi@": shipped("php-cgi@"), "network": NOTHING, "access-log@": NOTHING,
                 "https": NOTHING, "share-dirs": NOTHING, "mail": post}
     site = Site(services, "log lighttpd php-cgi@%{shares} %{mail}",
-                {"srv/b.example/page.php": PAGE, "srv/a.example/page.php": TWO,
+                {"srv/b.example/page.php": PAGE, "srv/a.example/page.php": TWO, "srv/a.example/lib/send.php": SEND,
                  "srv/b.example/.served-by": "data2\n"})  # a backup brought an old one
     site.prefix += ["/bin/sh", "-ec", f'mount --bind {trusted} /etc/ssl/certs; exec "$@"', "sh"]
     change_cluster(site, top="mail-relay = localhost:2525 me@relay.example", a="mail = 1", b="mail-from = web@b.example")
@@ -94,10 +99,14 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
         serving.close()
         got = messages()
         limited = got.pop("one@x.example", None) or got.pop("two@x.example")  # a.example may send one in an hour
+        (line,), (row,) = listed(s, "log", "a.example"), listed(s, "queue", "a.example")
+        assert {re.search(" taken to .*: 250 OK; script: (.*); Message-ID: <", line)[1], row["script"]} == {
+            "page.php:1 > lib/send.php:2 > lib/send.php(2) : eval()'d code:1", "page.php:1 > lib/send.php:3"}
+        assert "X-Queue" not in limited["text"] + got["bert@x.example"]["text"]
         assert limited["from"] == "www@a.example" and "a.example: its limit of 1 an hour is reached: the others wait" in s.ctl("log", "mail").stdout
         assert sorted(got) == ["bert@x.example", "first@x.example", "hidden@x.example"]
         one = got["bert@x.example"]
-        assert (one["from"], one["site"], one["sealed"]) == ("web@b.example", "b.example", True)
+        assert (one["from"], one["site"], one["sealed"]) == ("bounces@b.example", "b.example", True)
         head, _, body = one["text"].partition("\r\n\r\n")
         assert body == "Twelve boxes\r\n.\r\nÄ\r\n"
         assert "Subject: Order Bcc: forged@x.example\r\n" in head and "Reply-To: Anna <anna@x.example>" in head
@@ -163,6 +172,180 @@ def test_the_list_has_each_queue_and_the_relays_last_response(tmp_path):
         assert "expected a site" in verb(s, "list", "c.example").stderr
 
 
+def alarms(s):
+    return "\n".join(line for line in s.ctl("why").stdout.splitlines() if "mail: " in line)
+
+
+def put(s, site, name, text):
+    path = pathlib.Path(f"/proc/{s.main_pid()}/root/srv/{site}.example/.mail/{name}.new")
+    path.parent.mkdir(exist_ok=True)
+    path.write_bytes(text.encode())
+    path.rename(path.with_suffix(".mail"))
+
+
+def queued(s):
+    return [(row["waiting"], row["refused"]) for row in listed(s, "list")]
+
+
+def recipients(directory):
+    return sorted(to for to, _ in delivered(directory))
+
+
+@needs_relay
+@pytest.mark.parametrize("response, shown", [("554-5.7.1 account\r\n554 paused\x1b[2J", "554 5.7.1 account paused?[2J"),
+                                             ("454 daily quota", "454 daily quota")])
+def test_mail_waits_while_the_relay_takes_none(tmp_path, response, shown):
+    """30 of 30 messages were once given up, with no alarm and without the relay's reason."""
+    (tmp_path / "response").write_bytes(response.encode())
+    with data_node({site: [f"{site}{number}" for number in range(5)] for site in "ab"}) as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("all mail to wait", lambda: s.status("mail")["why"].endswith("10 wait: the relay does not take them"))
+            assert "mail: the relay does not take it" in alarms(s) and ".example" not in alarms(s)
+            assert [(row["refused"], row["response"]) for row in listed(s, "list")] == [(0, shown)] * 2 and shown in whole_log(s, "mail")
+            (tmp_path / "response").unlink()
+            put(s, "b", "new", "b5@x.example\n\ntext\n")
+            wait_for("the alarm to end", lambda: delivered(tmp_path) and not alarms(s))
+            s.ctl("restart", "mail")  # or what was tried waits for five minutes
+            wait_for("all mail", lambda: len(delivered(tmp_path)) == 11)
+        assert len(set(recipients(tmp_path))) == 11
+
+
+@needs_relay
+def test_one_sites_spam_holds_only_its_own_mail(tmp_path):
+    """Nor do its neighbour's mistyped addresses make the relay look broken."""
+    with data_node({"a": ["cut"] * 3 + ["spam"] * 30, "b": ["typo"] * 5 + ["nobody"]}) as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "0 taken, 9 refused, 30 wait")
+            assert "mail: a.example is refused by the relay" in alarms(s) and "b.example" not in alarms(s)
+            put(s, "b", "new", "order@x.example\n\ntext\n")
+            wait_for("the neighbour's message", lambda: delivered(tmp_path))
+            s.ctl("restart", "mail")
+            await_status(s, "0 taken, 0 refused, 30 wait")
+            assert queued(s) == [(30, 3), (0, 6)] and "a.example is refused" in alarms(s)
+            assert verb(s, "delete", "a.example", "--yes").stdout == "33 deleted\n"
+            wait_for("the alarm to end", lambda: not alarms(s))
+
+
+@needs_relay
+def test_mail_that_the_relay_keeps_deferring_is_an_alarm(tmp_path):
+    with data_node({"a": ["busy", "one"], "b": ["busy"]}) as s, relay(s, tmp_path):
+        shell(s, "touch -d '2 hours ago' /srv/a.example/.mail/*")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 2 wait")
+            assert not alarms(s)
+            s.ctl("restart", "mail")
+            wait_for("the alarm", lambda: "a.example has mail deferred for over an hour" in alarms(s))
+            assert "b.example" not in alarms(s)
+
+
+@needs_relay
+def test_the_operator_lists_resends_and_deletes_messages(tmp_path):
+    (tmp_path / "response").write_text("550 5.2.2 mailbox full")
+    with data_node({"a": ["one", "two", "three"], "b": ["other"]}) as s, relay(s, tmp_path):
+        put(s, "a", "x\x1b\ny", "four@x.example\nSubject: cheap\x1b[2J\n pills\n\ntext\n")
+        shell(s, "ln /srv/b.example/index.php /srv/a.example/.mail/link.refused")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "0 taken, 5 refused, 0 wait")
+            (tmp_path / "response").unlink()
+            assert [(row["id"], row["to"], row["subject"]) for row in listed(s, "queue", "a.example", "--lines=2")] == [
+                ("link", "", ""), ("x??y", "four@x.example", "cheap?[2J pills")]
+            assert "\x1b" not in verb(s, "queue", "a.example").stdout + verb(s, "log", "a.example").stdout
+            for words, error in ((["--grep=pills"], "--yes deletes them"), (["../../b.example/.mail/000", "--yes"], "no such message"),
+                                 (["--lines=1", "--yes"], "does not take")):
+                done = verb(s, "delete", "a.example", *words)
+                assert done.returncode != 0 and error in done.stderr
+            assert verb(s, "delete", "a.example", "--grep=pills", "--yes").stdout == "1 deleted\n"
+            assert verb(s, "resend", "a.example", "000", "002").stdout == "2 queued again\n"
+            await_status(s, "2 taken, 5 refused, 0 wait")
+            assert recipients(tmp_path) == ["one", "three"] and queued(s) == [(0, 2), (0, 1)]
+            assert [line.split()[1] for line in listed(s, "log", "a.example", "--grep=one@")] == ["refused", "taken"]
+
+
+@needs_relay
+def test_a_suspended_site_sends_nothing(tmp_path):
+    def suspend(before, after):
+        path = pathlib.Path(s.config, "cluster.conf")
+        path.write_text(path.read_text("utf-8").replace(before, after), "utf-8")
+        assert s.ctl("reload").returncode == 0
+
+    with data_node({"a": ["victim", "order"], "b": ["first"]}, a="suspended = restoring") as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 0 wait")
+            suspend("= restoring", "= yes")
+            assert "wait until the site is resumed" in verb(s, "resend", "a.example").stdout
+            assert verb(s, "delete", "a.example", "--grep=victim", "--yes").stdout == "1 deleted\n"
+            assert recipients(tmp_path) == ["first"] and listed(s, "list")[0]["state"] == "suspended"
+            suspend("suspended = yes\n", "")
+            wait_for("its message", lambda: recipients(tmp_path) == ["first", "order"])
+
+
+@needs_relay
+def test_the_files_of_a_site_in_quarantine_are_not_touched(tmp_path):
+    with data_node({"a": ["later"], "b": ["first"]}) as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        mark = pathlib.Path(s.run, "cluster/quarantined@a.example")
+        mark.touch()
+        shell(s, "touch -a -d @1 /srv/a.example/.mail")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 0 wait")
+            assert listed(s, "list")[0]["state"] == "quarantine" and "in quarantine" in verb(s, "queue", "a.example").stderr
+            assert shell(s, "stat -c %X /srv/a.example/.mail") == "1\n"
+            mark.unlink()
+            wait_for("its message", lambda: recipients(tmp_path) == ["first", "later"])
+
+
+FORGED = ["From: x@b.example", "from\t: X <x@B.Example.>", "From: x@news.b.example", "From: x@alias.example", "From: x@one.wild.example",
+          "From: x@brand.example", "From: x@a.example, x@b.example", "From: x@a.example\nFrom: x@b.example", "From: x@(a.example)b.example",
+          "From: x@b\n .example", "From: x@b(c).example", 'From: x@"b.example"', "From: x@ｂ.example", "From: b.example!x",
+          "From: =?utf-8?q?x=40b.example?=", 'From: "x@b.example" <x@a.example>', "From: x@b.example (x@a.example)", "Fr\0om: x@b.example",
+          "X: y\rFrom: x@b.example", "Sender: x@b.example", "Resent-From: x@b.example", " From: x@b.example", "no header\nFrom: x@b.example",
+          "From: x@shop.a.example"]
+HONEST = ["From: x@a.example", 'From: "Last, First @ home" <x@A.example>', "From: Jörg (shop)\n <x@news.a.example>", "From: x@a.example (X)",
+          'From: "v@gmail.example" <v@gmail.example>', "From: x@ab.example", "From: x@wild.example", "From: x@granted.b.example"]
+
+
+@needs_relay
+def test_a_site_cannot_write_as_its_neighbour(tmp_path):
+    """The relay would sign it. The site writes its queue directly here, as a hacked one can."""
+    names = "names = alias.example *.wild.example shop.a.example\nmail-from = b@brand.example"
+    envelopes = {"x@a.example": "x@a.example", "x@b.example": "a@granted.b.example", "x@gmail.example": "a@granted.b.example",
+                 'x@a.example>" y': "a@granted.b.example"}
+    with data_node({}, a="mail-from = a@granted.b.example", b=names) as s, relay(s, tmp_path):
+        for number, header in enumerate([*FORGED, *HONEST, *(f"X-Queue-Sender: {sender}" for sender in envelopes)]):
+            put(s, "a", f"{number:03}", f"to@x.example\n{header}\n\ntext\n")
+        put(s, "a", "line", f"to@x.example\nX: {'x' * 995}From: x@b.example\n\ntext\n")
+        put(s, "a", "many", "to@x.example\n" + "X: y\n" * 60000 + "From: x@b.example\n\ntext\n")
+        put(s, "a", "z", "to@x.example\n\ny" + "x\r\n" * 200000)  # what is read for the headers ends between CR and LF
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, f"{len(FORGED) + len(HONEST) + len(envelopes) + 1} taken, 2 refused, 0 wait")
+        assert "replaced From: x@b.example" in listed(s, "log", "a.example")[0]
+    *mails, large = (json.loads(path.read_text("utf-8")) for path in sorted(tmp_path.glob("*.json")))
+    heads = [f"\r\n{mail['text']}".partition("\r\n\r\n")[0].replace("\r\n", "\n").strip() for mail in mails]
+    assert heads[0] == "From: a@granted.b.example\nReply-To: x@b.example"
+    for header, head in zip(FORGED, heads):
+        assert head.partition("\nReply-To:")[0].removeprefix("X: y\n") in ("From: a@granted.b.example", "From: x@a.example", ""), header
+    assert heads[len(FORGED):-len(envelopes)] == HONEST
+    assert [mail["from"] for mail in mails[-len(envelopes):]] == list(envelopes.values())
+    assert large["text"] == "\r\ny" + "x\r\n" * 200000
+
+
+@needs_relay
+def test_a_full_mail_log_keeps_its_newest_lines(tmp_path):
+    with data_node({"a": ["one"]}) as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        shell(s, "cd /srv/.mail-counts; echo '2020 oldest' >a.example~old; yes '2021 older' | head -n 400000 >a.example~log")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 0 wait")
+        assert [line.split()[1] for line in listed(s, "log", "a.example", "--lines=2")] == ["older", "taken"]
+        assert listed(s, "log", "a.example", "--grep=oldest") == []
+
+
 @needs_relay
 def test_no_message_holds_up_another_site(tmp_path):
     """One that the relay refused after its text was once taken for a relay that is away, for all sites and for ever."""
@@ -175,7 +358,7 @@ def test_no_message_holds_up_another_site(tmp_path):
             wait_for("the neighbour's next message", lambda: len(delivered(tmp_path)) == 3)
         assert sorted(to for to, _ in delivered(tmp_path)) == ["first", "own", "second"]
         assert [name.rpartition(".")[2] for name in shell(s, "ls /srv/a.example/.mail").split()] == ["refused", "mail", "mail", "mail"]
-        assert "to spam@x.example: refused: 554 5.7.1 looks like spam" in whole_log(s, "mail")
+        assert "to spam@x.example: refused: the relay responded with 554 5.7.1 looks like spam" in whole_log(s, "mail")
 
 
 @needs_relay

@@ -170,12 +170,14 @@ def test_a_call_does_what_it_does_with_phps_own(results, call):
                                        for address in header.addresses})
     text, = {file.partition(b"\n")[2] for file in ours["files"]}
     got = parse(text)
+    assert "runner.php" in got["x-queue-script"]
+    assert got["x-queue-sender"] == ("me@x.example" if "'-f " in call else "w@a.example" if "mailer(" in call else None)
     assert max(map(len, text.split(b"\n"))) <= 998 and b"\r" not in text
     assert got.get_payload(decode=True) == expected.get_payload(decode=True)
     added = {"from", "date", "message-id", "mime-version"}
     assert "bcc" not in got and all(len(got.get_all(name)) == 1 for name in added)
     names = {name.lower() for name in expected} | ({name.lower() for name in got} - added)
-    for name in names - {"bcc", "date", "message-id", "content-transfer-encoding"}:
+    for name in names - {"bcc", "date", "message-id", "content-transfer-encoding", "x-queue-script", "x-queue-sender"}:
         assert shown(got, name) == shown(expected, name)
 
 

@@ -87,6 +87,8 @@ def test_sendmail_uses_the_sites_queue(site, options, text, recipients, body):
     mail = take_mail(top(site))
     assert (done.returncode, done.stderr, sorted(mail)) == (0, "", [f"{name}@x.example" for name in recipients.split()])
     assert all(one.endswith(f"\n\n{body}\n") and "Bcc" not in one for one in mail.values())
+    assert all(one.startswith("X-Queue-Script: sendmail in /home/shop by ") for one in mail.values())
+    assert all(("\nX-Queue-Sender: shop@b.example\n" in one) == ("-f" in options) for one in mail.values())
 
 
 def test_sendmail_fails_without_a_recipient(site):

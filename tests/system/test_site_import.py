@@ -90,7 +90,8 @@ def test_all_of_an_account_moves_or_is_in_the_report(h):
         "apache_tls/whole.example": pem,
         "cron/whole": 'SHELL="/bin/jailshell"\r\nMAILTO=""\n*\t* * * * cd /home/whole && echo "a # b" > ran\n'
                       '@reboot true\n* * * * * x \\\nuser = 1001\n[site x]\n',
-        "dnszones/whole.example.db": "whole.example. 14400 IN MX 0 mail\nmail IN CNAME whole.example.\n", "psql/stats.tar": "x",
+        "dnszones/whole.example.db": "whole.example. 14400 IN MX 0 mail\nmail IN CNAME whole.example.\nk._domainkey IN TXT v=DKIM1\n",
+        "psql/stats.tar": "x",
         "mysql.sql": "GRANT ALL ON `whole\\_%`.* TO 'whole_db'@'localhost';\nGRANT ALL ON `%`.* TO 'whole_new'@'localhost';",
         "mysql.sql-auth.json": json.dumps({"whole_db": {"localhost": {"pass_hash": cpanel.hashed("old").encode().hex()}}})},
         addons={"addon.example": "my sites/addon"}, php="ea-php74"))
@@ -101,7 +102,7 @@ def test_all_of_an_account_moves_or_is_in_the_report(h):
     assert report["pages"] == {"whole.example": "200", "addon.example": "200"} and "$missing" in report["php_errors"][0]
     assert "www.addon.example" in report["dns"][0]
     for word in ("MX record", "mailbox whole.example/info", "PHP 7.4", "@reboot", "public_html/other", "pipe", "rrsync", "PostgreSQL",
-                 "USER whole_new"):
+                 "USER whole_new", "DKIM"):
         assert word in " ".join(report["not_moved"])
     assert [h.get("whole.example", path)[1] for path in ("/", "/soft.txt", "/hard.txt")] == ["row latin1", "text", "text"]
     assert h.get("WWW.Addon.example.:80") == (200, "/home/whole/my sites/addon7")

@@ -20,7 +20,8 @@
 static void its_settings(void **state)
 {
 	static const struct mail_relay relay = {"smtp://r.example:587", "a\"b\\c"};
-	const struct post post = {&relay, "d:\"e", "s.example", "www@s.example", "x@y.example"};
+	const struct post post = {&relay,	   "d:\"e",	  "s.example",
+				  "www@s.example", "x@y.example", NULL};
 	char text[1024] = "";
 	FILE *to = fmemopen(text, sizeof(text), "w");
 
@@ -53,6 +54,12 @@ static void what_becomes_of_it(void **state)
 	assert_int_equal(post_result(8, 554, false), POST_NO_RELAY);  /* in place of a greeting */
 	assert_int_equal(post_result(8, 554, true), POST_REFUSED);    /* a spam filter */
 	assert_int_equal(post_result(8, 452, true), POST_LATER);
+	assert_int_equal(post_result(56, 354, true), POST_LATER); /* it hangs up on this text */
+	assert_true(post_is_about_message("450 4.1.2 domain not found"));
+	assert_true(post_is_about_message("556 5.1.10"));
+	assert_false(post_is_about_message("553 5.1.8 bad sender"));
+	assert_false(post_is_about_message("554 5.7.1 5.1.1"));
+	assert_false(post_is_about_message("550"));
 }
 
 /* The file is read in pieces, which may end between CR and LF. */
@@ -171,11 +178,15 @@ static void put(const char *path, const char *text)
 static void an_address_leaves_while_messages_are_sent(void **state)
 {
 	static const struct cluster_address address = {.name = "nfs-a"};
-	static const struct cluster_share site = {.name = "a.example", .address = &address};
-	const struct turn turn = {.site = &site, .attempts = 9, .stop = -1};
+	static struct cluster_share site = {.name = "a.example", .address = &address};
+	static struct key_values settings;
+	static const struct cluster cluster = {.settings = &settings};
+	const struct turn turn = {
+		.cluster = &cluster, .site = &site, .attempts = 9, .journal = -1, .stop = -1};
 	char root[] = "/tmp/test-mail-XXXXXX", command[64];
 
 	(void)state;
+	mail_site(&site)->from = "www@a.example";
 	assert_non_null(mkdtemp(root));
 	assert_int_equal(chdir(root), 0);
 	assert_int_equal(setenv("SUPERVISOR_RUN", root, 1), 0);

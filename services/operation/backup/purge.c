@@ -13,6 +13,7 @@
 #include "services/php/access-log/archive.h"
 #include "services/web/certificates/pair.h"
 #include "services/sites/mail/count.h"
+#include "services/sites/mail/journal.h"
 #include "services/sites/share-files/seed.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
@@ -58,6 +59,8 @@ void request_purge(struct worker_context *context, const struct request *request
 	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s", site));
 	if (archive_delete_site(task_open(DATA), site) < 0)
 		fatal("delete the access logs of %s", site);
+	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s" JOURNAL_NEW, site));
+	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s" JOURNAL_OLD, site));
 	const char *backups = give_up_backups(context->cluster, site);
 	/* In one step, because a site of this name may be added while the files are deleted. */
 	task_remove(trash);

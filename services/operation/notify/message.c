@@ -132,8 +132,8 @@ static bool send_mail(const struct message *message, const char *address, const 
 	static struct buffer text;
 	const struct cluster *cluster = message->context->cluster;
 	const char *from = notify_settings(cluster)->from, *node = message->context->self->name;
-	const struct post post = {mail_relay(cluster), password, node, from ? from : address,
-				  address};
+	const struct post post = {mail_relay(cluster),	 password, node,
+				  from ? from : address, address,  NULL};
 	FILE *to = buffer_begin(&text);
 	char date[40];
 

@@ -39,5 +39,7 @@ static inline struct mail_secrets *mail_secrets(const struct key_values *secrets
 
 int mail_worker(int argc, char **argv);
 int cmd_mail(int argc, char **argv);
+/* Tells of the messages that a suspended site will send when it is resumed. */
+void mail_warn_of_resume(const struct cluster *before, const struct cluster *after);
 
 #endif

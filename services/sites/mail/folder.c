@@ -26,7 +26,7 @@ int folder_open(int root, const char *site)
 	return folder;
 }
 
-static bool parse_name(const char *name, struct queue_entry *entry)
+bool folder_parse_name(const char *name, struct queue_entry *entry)
 {
 	const char *end = strrchr(name, '.');
 
@@ -54,7 +54,7 @@ long folder_walk(int folder, void (*visit)(void *owner, const struct queue_entry
 		return -1;
 	for (const struct dirent *file; (file = readdir(directory)) && ++files <= QUEUE_FILES_MAX;)
 		if ((file->d_type == DT_REG || file->d_type == DT_UNKNOWN) &&
-		    parse_name(file->d_name, &entry))
+		    folder_parse_name(file->d_name, &entry))
 			visit(owner, &entry);
 	closedir(directory);
 	return files;
@@ -89,6 +89,14 @@ int folder_summarize(int root, const char *site, struct queue_summary *summary)
 		summary->oldest = st.st_mtime;
 	close(folder);
 	return files < 0 ? -1 : 0;
+}
+
+int folder_requeue(int folder, const struct queue_entry *entry)
+{
+	char name[NAME_MAX + 1];
+
+	snprintf(name, sizeof(name), "%.*s" QUEUE_WAITING, entry->id_bytes, entry->name);
+	return renameat(folder, entry->name, folder, name);
 }
 
 off_t folder_read_recipient(int file, char to[MAIL_ADDRESS_BYTES], struct stat *st)

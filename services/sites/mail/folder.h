@@ -38,11 +38,15 @@ struct queue_summary {
 
 /* `root`: the directory of all sites. -1 with errno, also for a site in quarantine (EBUSY). */
 int folder_open(int root, const char *site);
+/* False: it is not a message's. */
+bool folder_parse_name(const char *name, struct queue_entry *entry);
 /* Returns the number of files, of which QUEUE_FILES_MAX are visited at most; -1 with errno. */
 long folder_walk(int folder, void (*visit)(void *owner, const struct queue_entry *entry),
 		 void *owner);
 /* Reads no message. A site without a queue has an empty one. -1 with errno. */
 int folder_summarize(int root, const char *site, struct queue_summary *summary);
+/* Makes it a new message. 0, or -1 with errno. */
+int folder_requeue(int folder, const struct queue_entry *entry);
 /* Reads the first line of an open file, and leaves it at the text. Returns the length of the text,
  * or -1: it is no message. */
 off_t folder_read_recipient(int file, char to[MAIL_ADDRESS_BYTES], struct stat *st);

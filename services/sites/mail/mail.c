@@ -2,9 +2,10 @@
  * Worker `@mail DIR`: gives the relay what the pages have left in DIR/SITE/.mail, for the sites that
  * this node serves.
  *
- * This process only decides whose turn it is, and keeps the limits. It reads nothing that a site or
- * the relay wrote. A turn (queue.h) is a child that reaches one site's queue and no other file in
- * DIR; curl (post.h) reaches none. A site has one turn at a time, so a slow one holds up only itself.
+ * This process only decides whose turn it is, and keeps the limits. It parses nothing that a site or
+ * the relay wrote. A turn (queue.h) is a child that reaches one site's queue and journal, and no
+ * other file in DIR; curl (post.h) reaches none. A site has one turn at a time, and pauses only after
+ * its own failure, so it holds up only itself.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,17 +22,20 @@
 
 #include "services/sites/mail/count.h"
 #include "services/sites/mail/feature.h"
+#include "services/sites/mail/journal.h"
 #include "services/sites/mail/post.h"
 #include "services/sites/mail/queue.h"
+#include "services/sites/mail/request.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/config/config.h"
 #include "src/process/landlock.h"
-#include "src/service/notify_message.h"
+#include "src/site/quarantine.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/site/carry.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -55,7 +59,11 @@ struct site {
 	struct mail_count count;
 	uint32_t deferred; /* by the relay, since deferred_ms */
 	uint64_t deferred_ms;
+	uint32_t failures; /* of its messages, since the relay last took one of any site */
+	time_t turn_began, failing_since, requeue_since;
+	uint64_t overdue_until_ms;
 	bool at_limit, count_lost;
+	bool requested; /* its next or present turn carries out an operator's request */
 };
 
 struct mailer {
@@ -69,16 +77,17 @@ struct mailer {
 	unsigned served; /* a bit for each address */
 	size_t next, running;
 	unsigned long taken, refused;
-	bool no_relay; /* by the latest attempt of any site */
-	char alarm[ALARM_BYTES];
+	bool no_relay;	  /* by the latest attempt of any site */
+	bool relay_fails; /* it responds, but takes no site's mail */
 };
 
 /* ---- turns */
 
-/* -1: it has none, or another node serves the site. */
+/* -1: it has none, or another node serves the site. A suspended site's files are left alone. */
 static int open_queue(const struct mailer *mailer, const struct site *site, struct stat *st)
 {
-	if (!serving_is(site->config->address->name, NULL))
+	if (!serving_is(site->config->address->name, NULL) ||
+	    (site->config->suspended && !site->requested))
 		return -1;
 	const int folder = folder_open(mailer->root, site->config->name);
 	if (folder < 0 || fstat(folder, st) == 0)
@@ -87,8 +96,11 @@ static int open_queue(const struct mailer *mailer, const struct site *site, stru
 	return -1;
 }
 
-static _Noreturn void run_turn(const struct turn *turn, int folder, int report_pipe)
+static _Noreturn void run_turn(struct turn *turn, int root, bool requested, int folder,
+			       int report_pipe)
 {
+	const char *site = turn->site->name;
+	const int request = requested ? request_open(root, site) : -1;
 	const char *run = getenv("SUPERVISOR_RUN");
 	char marks[PATH_MAX]; /* for serving_is() */
 	const struct landlock_rule rules[] = {{".", LANDLOCK_RENAME},
@@ -96,11 +108,23 @@ static _Noreturn void run_turn(const struct turn *turn, int folder, int report_p
 					      {getenv(POST_CA_VARIABLE), LANDLOCK_READ}};
 
 	snprintf(marks, sizeof(marks), "%s/" CLUSTER_COPY, run ? run : "");
+	turn->journal = turn->attempts > 0 ? journal_open(root, site) : -1;
+	if (turn->attempts > 0 && turn->journal < 0)
+		log_warn("%s: open its mail log", site);
 	if (fchdir(folder) < 0 ||
 	    landlock_restrict_to_system(rules, sizeof(rules) / sizeof(rules[0])) < 0)
-		fatal("%s: restrict a process to " QUEUE_FOLDER, turn->site->name);
+		fatal("%s: restrict a process to " QUEUE_FOLDER, site);
+	if (requested && request_carry_out(request, folder) < 0)
+		fatal("%s: resend or delete messages", site);
 	const struct turn_report report = queue_run(turn, folder);
 	_exit(write(report_pipe, &report, sizeof(report)) != sizeof(report));
+}
+
+/* The cause was mended: the site starts afresh. */
+static void forget_failures(struct site *site)
+{
+	site->pause_ms = site->paused_until_ms = site->overdue_until_ms = 0;
+	site->count.refusals = 0;
 }
 
 /*
@@ -117,12 +141,18 @@ static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 		site->deferred_ms = now_ms;
 	}
 	count_load(&site->count, mailer->root, site->config->name, time(NULL));
-	const bool paused = now_ms < site->paused_until_ms || site->deferred >= 2 * limit;
-	return (struct turn){.site = site->config,
-			     .relay = mail_relay(mailer->cluster),
+	if (site->requested)
+		forget_failures(site);
+	const bool paused = site->config->suspended || now_ms < site->paused_until_ms ||
+			    site->deferred >= 2 * limit;
+	return (struct turn){.cluster = mailer->cluster,
+			     .site = site->config,
 			     .password = mailer->password,
 			     .attempts = paused ? 0 : count_left(&site->count, limit, time(NULL)),
 			     .retries = site->deferred < limit,
+			     .refusals = site->count.refusals,
+			     .relay_fails = mailer->relay_fails,
+			     .requeue_since = site->requeue_since,
 			     .started_ms = mailer->started_ms,
 			     .stop = mailer->signals};
 }
@@ -134,14 +164,18 @@ static void start_turn(struct mailer *mailer, struct site *site)
 	int ends[2];
 
 	site->due_ms = 0;
-	if (folder < 0)
+	if (folder < 0) {
+		site->requeue_since = 0;
 		return;
+	}
 	site->scanned = st.st_ctime <= time(NULL) - SETTLED_S ? st.st_ctim : (struct timespec){0};
-	const struct turn turn = plan_turn(mailer, site);
+	struct turn turn = plan_turn(mailer, site);
+	site->requeue_since = 0;
+	site->turn_began = time(NULL);
 	if (pipe2(ends, O_CLOEXEC) < 0 || (site->pid = fork()) < 0)
 		fatal("%s: start a process", site->config->name);
 	if (site->pid == 0)
-		run_turn(&turn, folder, ends[1]);
+		run_turn(&turn, mailer->root, site->requested, folder, ends[1]);
 	close(folder);
 	close(ends[1]);
 	site->pipe = ends[0];
@@ -156,7 +190,8 @@ static void start_turns(struct mailer *mailer)
 	for (size_t i = 0; i < count && mailer->running < TURNS_MAX; i++) {
 		struct site *site = &mailer->site[mailer->next];
 		mailer->next = (mailer->next + 1) % count;
-		if (site->pid == 0 && site->due_ms > 0 && site->due_ms <= loop_now_ms())
+		if (site->pid == 0 &&
+		    (site->requeue_since || (site->due_ms > 0 && site->due_ms <= loop_now_ms())))
 			start_turn(mailer, site);
 	}
 }
@@ -178,7 +213,8 @@ static void count_turn(struct mailer *mailer, struct site *site)
 		snprintf(site->count.response, POST_RESPONSE_BYTES, "%.*s", POST_RESPONSE_BYTES - 1,
 			 report->response);
 	}
-	if (report->refused > 0 || report->response[0]) {
+	site->count.refusals = report->refusals;
+	if (report->refused > 0 || report->response[0] || site->requested) {
 		site->count_lost = count_store(&site->count, mailer->root, config->name) < 0;
 		if (site->count_lost)
 			log_warn("write " COUNT_FOLDER "/%s", config->name);
@@ -190,26 +226,66 @@ static void count_turn(struct mailer *mailer, struct site *site)
 			  mail_site(config)->limit);
 }
 
+/*
+ * The relay fails for all when several messages have failed since it last took one. The site with
+ * the most does not count, so no site can bring that about with its spam. What was refused on the
+ * way there is queued again.
+ */
+static void judge_relay(struct mailer *mailer, struct site *site)
+{
+	struct site *const end = mailer->site + mailer->cluster->share_count;
+	const struct turn_report *report = &site->last;
+	uint32_t all = 0, most = 0;
+
+	for (struct site *each = mailer->site; report->taken > 0 && each < end; each++) {
+		if (mailer->relay_fails && each->failures > 0) {
+			forget_failures(each);
+			each->due_ms = loop_now_ms();
+		}
+		each->failures = 0;
+		each->failing_since = 0;
+	}
+	site->failures += report->failures;
+	if (report->failures > 0 && report->refused > 0 && !site->failing_since)
+		site->failing_since = site->turn_began;
+	for (const struct site *each = mailer->site; each < end; each++) {
+		all += each->failures;
+		most = MAX(most, each->failures);
+	}
+	mailer->relay_fails = all - most >= QUEUE_REFUSALS;
+	for (struct site *each = mailer->site; mailer->relay_fails && each < end; each++)
+		if (each->failing_since) {
+			each->requeue_since = each->failing_since;
+			each->failing_since = 0;
+		}
+}
+
 static void finish_turn(struct mailer *mailer, struct site *site)
 {
 	struct turn_report *report = &site->last;
 	const bool had_failed = report->failed;
 
 	if (read(site->pipe, report, sizeof(*report)) != sizeof(*report))
-		*report = (struct turn_report){.failed = true};
+		*report = (struct turn_report){.failed = true, .refusals = site->count.refusals};
 	close(site->pipe);
 	waitpid(site->pid, NULL, 0);
 	site->pid = 0;
 	mailer->running--;
 	count_turn(mailer, site);
+	judge_relay(mailer, site);
+	if (site->requested)
+		request_remove(mailer->root, site->config->name);
+	site->requested = false;
 
 	const uint64_t now_ms = loop_now_ms();
 	const bool progress = report->taken + report->refused + report->deferred > 0;
 	if (report->responded || report->no_relay)
 		mailer->no_relay = report->no_relay;
-	if (report->responded)
+	if (report->overdue)
+		site->overdue_until_ms = now_ms + 3 * QUEUE_RETRY_MS;
+	if (report->taken > 0 || (report->responded && !report->held))
 		site->pause_ms = 0;
-	if (report->no_relay || report->failed) {
+	if (report->no_relay || report->held || report->failed) {
 		site->pause_ms = MIN(MAX(2 * site->pause_ms, PAUSE_MIN_MS), QUEUE_RETRY_MS);
 		site->paused_until_ms = now_ms + site->pause_ms;
 	}
@@ -233,64 +309,86 @@ static void plan_visits(struct mailer *mailer)
 	visits_plan(&mailer->visits, mailer->cluster, UNSEEN);
 }
 
+static void look_at_queue(struct mailer *mailer, struct site *site)
+{
+	struct stat st;
+	const int folder = open_queue(mailer, site, &st);
+
+	if (folder < 0) {
+		if (site->requested)
+			request_remove(mailer->root, site->config->name);
+		*site = (struct site){.config = site->config,
+				      .count = site->count,
+				      .deferred = site->deferred,
+				      .deferred_ms = site->deferred_ms};
+		return;
+	}
+	close(folder);
+	if (site->requested || st.st_ctime != site->scanned.tv_sec ||
+	    st.st_ctim.tv_nsec != site->scanned.tv_nsec)
+		site->due_ms = loop_now_ms();
+}
+
 static void find_changed_queues(struct mailer *mailer)
 {
+	static ino_t request[CLUSTER_SHARES_MAX];
+
 	plan_visits(mailer);
+	sites_listed(mailer->cluster, mailer->root, REQUEST_FOLDER, "", request);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
 		struct site *site = &mailer->site[i];
-		struct stat st;
-		if (site->pid > 0 || (!mailer->visits.due[i] && site->last.waiting == 0))
+		if (site->pid > 0)
 			continue;
-		const int folder = open_queue(mailer, site, &st);
-		if (folder < 0) {
-			*site = (struct site){.config = site->config,
-					      .count = site->count,
-					      .deferred = site->deferred,
-					      .deferred_ms = site->deferred_ms};
+		site->requested = request[i] && serving_is(site->config->address->name, NULL);
+		if (!mailer->visits.due[i] && site->last.waiting == 0 && !site->requested)
 			continue;
-		}
-		close(folder);
-		if (st.st_ctime != site->scanned.tv_sec ||
-		    st.st_ctim.tv_nsec != site->scanned.tv_nsec)
-			site->due_ms = loop_now_ms();
+		/* The mark outlasts the suspension by a moment. */
+		if (!site->config->suspended && quarantine_has(site->config->name))
+			mailer->visits.seen[i] = false;
+		look_at_queue(mailer, site);
 	}
 }
 
 /* ---- what operators see */
 
-static void add_alarm(char alarm[ALARM_BYTES], const char *site, const char *text)
+/* The relay's words stay out of alarms: they change with each message. */
+static void add_alarms(const struct site *site, bool relay_works)
 {
-	const size_t used = strlen(alarm);
+	const char *name = site->config->name;
+	const struct turn_report *last = &site->last;
 
-	snprintf(alarm + used, ALARM_BYTES - used, "%s%s%s", used > 0 ? "; " : "mail: ", site,
-		 text);
+	if (relay_works && site->count.refusals >= QUEUE_REFUSALS && last->waiting + last->kept > 0)
+		alarm_add("mail/refused", name,
+			  "%s is refused by the relay: see `supervisor mail log %s`", name, name);
+	else if (relay_works && loop_now_ms() < site->overdue_until_ms && last->waiting > 0)
+		alarm_add("mail/deferred", name,
+			  "%s has mail deferred for over an hour: see `supervisor mail list %s`",
+			  name, name);
+	if (site->at_limit)
+		alarm_add("mail/limit", name,
+			  "%s is at its hourly limit: see `supervisor mail queue %s`", name, name);
+	if (last->overfull)
+		alarm_add("mail/files", name, "%s has too many files in " QUEUE_FOLDER, name);
+	if (last->failed || site->count_lost)
+		alarm_add("mail/error", name, "%s has a file error, see the log", name);
 }
 
 static void send_status(struct mailer *mailer)
 {
-	char alarm[ALARM_BYTES] = "";
 	unsigned long waiting = 0;
 
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
 		waiting += mailer->site[i].last.waiting;
 	mailer->no_relay &= waiting > 0;
-	if (mailer->no_relay)
-		add_alarm(alarm, "", "the relay does not take it");
-	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
-		const struct site *site = &mailer->site[i];
-		if (site->at_limit)
-			add_alarm(alarm, site->config->name, " is at its hourly limit");
-		if (site->last.overfull)
-			add_alarm(alarm, site->config->name,
-				  " has too many files in " QUEUE_FOLDER);
-		if (site->last.failed || site->count_lost)
-			add_alarm(alarm, site->config->name, " has a file error, see the log");
-	}
-	if (strcmp(alarm, mailer->alarm) != 0)
-		worker_alarm(alarm, false);
-	memcpy(mailer->alarm, alarm, sizeof(alarm));
+	const bool stuck = mailer->no_relay || (mailer->relay_fails && waiting > 0);
+	if (stuck)
+		alarm_add("mail", NULL, "the relay does not take it: see `supervisor mail list`");
+	for (size_t i = 0; i < mailer->cluster->share_count; i++)
+		if (!mailer->site[i].config->suspended)
+			add_alarms(&mailer->site[i], !stuck);
+	alarms_raise(false);
 	worker_status("%lu taken, %lu refused, %lu wait%s", mailer->taken, mailer->refused, waiting,
-		      mailer->no_relay ? ": the relay does not take them" : "");
+		      stuck ? ": the relay does not take them" : "");
 }
 
 static void publish(const struct mailer *mailer)

@@ -61,8 +61,23 @@ enum posted post_result(int exit_code, int response, bool text_sent)
 	/* 421: the relay shuts down. 530: it wants a login or TLS. */
 	if (!about_message || response < 400 || response > 599 || response == 421 ||
 	    response == 530)
-		return POST_NO_RELAY;
+		return text_sent ? POST_LATER : POST_NO_RELAY;
 	return response >= 500 ? POST_REFUSED : POST_LATER;
+}
+
+bool post_is_about_message(const char *response)
+{
+	static const char *const codes[] = {"1.1",  "1.2", "1.3", "1.4", "1.6",
+					    "1.10", "2.1", "2.2", "2.3", "3.4"};
+	const size_t lead = strlen("550 5.");
+
+	if (strlen(response) <= lead || response[lead - 1] != '.')
+		return false;
+	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+		if (strcspn(response + lead, " ") == strlen(codes[i]) &&
+		    strncmp(response + lead, codes[i], strlen(codes[i])) == 0)
+			return true;
+	return false;
 }
 
 /* Each line of a response begins with its code, and all but the last have a hyphen behind it. */
@@ -170,11 +185,13 @@ static int open_settings(const struct post *post)
 }
 
 /* False: the file could not be read to that length. A curl that stops reading says why itself. */
-static bool feed(int message, size_t length, int to)
+static bool feed(const char *start, int message, size_t length, int to)
 {
 	static char text[65536];
 	bool after_cr = false;
 
+	if (start && write(to, start, strlen(start)) != (ssize_t)strlen(start))
+		return true;
 	while (length > 0) {
 		const ssize_t n =
 			read(message, text, length < sizeof(text) ? length : sizeof(text));
@@ -213,7 +230,7 @@ enum posted post_send(const struct post *post, int message, size_t length,
 	close(settings);
 	close(text[0]);
 	close(output[1]);
-	const bool whole = feed(message, length, text[1]);
+	const bool whole = feed(post->start, message, length, text[1]);
 	if (!whole)
 		kill(pid, SIGKILL);
 	close(text[1]);

@@ -14,8 +14,8 @@
 enum posted {
 	POSTED,
 	POST_REFUSED, /* for good: this recipient, this sender, this message */
-	POST_LATER,   /* the relay has no time for it now */
-	POST_NO_RELAY /* it is away, refuses our login, or broke off */
+	POST_LATER,   /* the relay has no time for it now, or broke off at its text */
+	POST_NO_RELAY /* it is away, refuses our login, or broke off before the text */
 };
 
 struct post {
@@ -23,6 +23,7 @@ struct post {
 	const char *password; /* "": none */
 	const char *site;     /* whose message, for the relay's log */
 	const char *from, *to;
+	const char *start; /* of the text, already clean; may be NULL */
 };
 
 /* What curl is told, besides what lies open to everybody in the list of processes. */
@@ -34,14 +35,17 @@ enum posted post_result(int exit_code, int response, bool text_sent);
  * response, or else curl's error, as one line of printable ASCII.
  */
 enum posted post_parse(int exit_code, char *output, char response[POST_RESPONSE_BYTES]);
+/* Whether the response blames the recipient or the message's size, by its code of RFC 3463. Such a
+ * failure says nothing about the next message. */
+bool post_is_about_message(const char *response);
 /*
  * Turns CR and CR LF into LF and drops NUL, in place; returns the new length. Some relays take a
  * dot between those for the end of the text, and would run what follows as commands of our session.
  * *after_cr is false at the start of a message.
  */
 size_t post_clean(char *text, size_t length, bool *after_cr);
-/* Sends `length` bytes from the offset of `message`. SIGPIPE must be ignored. Exits if no process
- * can be made. */
+/* Sends post->start, then `length` bytes from the offset of `message`. SIGPIPE must be ignored.
+ * Exits if no process can be made. */
 enum posted post_send(const struct post *post, int message, size_t length,
 		      char response[POST_RESPONSE_BYTES]);
 

@@ -1,5 +1,6 @@
 #include "services/sites/mail/queue.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -12,16 +13,22 @@
 #include <unistd.h>
 
 #include "services/sites/mail/feature.h"
+#include "services/sites/mail/headers.h"
+#include "services/sites/mail/journal.h"
 #include "services/sites/mail/post.h"
+#include "services/sites/mail/sender.h"
+#include "src/base/buffer.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/site/quarantine.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
 #include "src/syntax/mail.h"
 
 #define TURN_MESSAGES	20
 #define TURN_MS		10000 /* no further message is begun after that */
+#define OVERDUE_S	3600
 #define KEPT_S		(3L * 24 * 3600)
 #define MESSAGE_MIB_MAX 64
 
@@ -31,7 +38,16 @@ struct batch {
 	uint64_t now_ms;
 	struct queue_entry message[TURN_MESSAGES];
 	size_t count, due;
-	uint32_t waiting;
+	uint32_t waiting, kept;
+	int folder;
+};
+
+struct message {
+	const struct queue_entry *entry;
+	struct stat st;
+	char to[MAIL_ADDRESS_BYTES], from[MAIL_ADDRESS_BYTES]; /* of the envelope */
+	bool from_replaced;				       /* the header */
+	struct headers headers;
 };
 
 static bool is_due(const struct turn *turn, uint64_t tried_ms, uint64_t now_ms)
@@ -67,42 +83,123 @@ static void add_to_batch(void *owner, const struct queue_entry *entry)
 {
 	struct batch *batch = owner;
 
+	batch->kept += entry->refused;
 	batch->waiting += !entry->refused;
 	if (!entry->refused && is_due(batch->turn, entry->tried_ms, batch->now_ms))
 		insert(batch, entry);
 }
 
-static enum posted send_file(const struct turn *turn, int fd, struct turn_report *report)
+/* The rename at its refusal has set the ctime. */
+static void requeue_if_recent(void *owner, const struct queue_entry *entry)
 {
-	static const char *const outcome[] = {[POSTED] = "taken",
-					      [POST_REFUSED] = "refused",
-					      [POST_LATER] = "not taken now",
-					      [POST_NO_RELAY] = "not taken now"};
-	const char *site = turn->site->name;
-	char to[MAIL_ADDRESS_BYTES];
-	const struct post post = {turn->relay, turn->password, site, mail_site(turn->site)->from,
-				  to};
+	const struct batch *batch = owner;
 	struct stat st;
 
-	const off_t length = folder_read_recipient(fd, to, &st);
+	if (entry->refused && fstatat(batch->folder, entry->name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    st.st_ctime >= batch->turn->requeue_since && folder_requeue(batch->folder, entry) < 0)
+		log_warn("%s: rename a message in " QUEUE_FOLDER, batch->turn->site->name);
+}
+
+/* Returns why it cannot be sent, or NULL. */
+static const char *load(int fd, struct message *message)
+{
+	const off_t length = folder_read_recipient(fd, message->to, &message->st);
+
 	if (length < 0) {
-		log_warnx("%s: refused: expected a file with an address in its first line, then a "
-			  "message",
-			  site);
-		return POST_REFUSED;
+		strcpy(message->to, "nobody");
+		return "expected a file with an address in its first line, then a message";
 	}
-	if (st.st_size > (off_t)MESSAGE_MIB_MAX << 20) {
-		log_warnx("%s: to %s: refused: larger than %d MiB", site, to, MESSAGE_MIB_MAX);
-		return POST_REFUSED;
-	}
-	const enum posted result = post_send(&post, fd, (size_t)length, report->response);
+	if (message->st.st_size > (off_t)MESSAGE_MIB_MAX << 20)
+		return "larger than 64 MiB";
+	return headers_read(&message->headers, fd, length) ? NULL : "its headers are too long";
+}
+
+static enum posted post_message(const struct turn *turn, int fd, struct message *message,
+				char response[POST_RESPONSE_BYTES])
+{
+	static struct buffer start;
+
+	headers_get(&message->headers, HEADER_SENDER, message->from, sizeof(message->from));
+	if (!sender_is_own(turn->cluster, turn->site, message->from))
+		snprintf(message->from, sizeof(message->from), "%s", mail_site(turn->site)->from);
+	message->from_replaced =
+		headers_print(&message->headers, turn->cluster, turn->site, buffer_begin(&start));
+	buffer_end(&start);
+	const struct post post = {mail_relay(turn->cluster),
+				  turn->password,
+				  turn->site->name,
+				  message->from,
+				  message->to,
+				  start.text};
+	return post_send(&post, fd, (size_t)message->headers.unread, response);
+}
+
+/* What the relay's response says beyond this message. A held message is deferred. */
+static enum posted judge(const struct turn *turn, const struct message *message, enum posted result,
+			 struct turn_report *report)
+{
+	const uint64_t tried_ms = message->entry->tried_ms;
+
 	report->no_relay = result == POST_NO_RELAY;
 	report->responded |= !report->no_relay;
-	log_info("%s: to %s: %s: %s", site, to, outcome[result], report->response);
-	if (result == POSTED || result == POST_REFUSED || st.st_mtime > time(NULL) - KEPT_S)
+	if (result == POSTED)
+		report->refusals = report->failures = 0;
+	if (result == POSTED || report->no_relay || post_is_about_message(report->response))
 		return result;
-	log_warnx("%s: to %s: given up after three days", site, to);
-	return POST_REFUSED;
+	report->failures += tried_ms < turn->started_ms;
+	report->overdue |= result == POST_LATER && tried_ms > 0 &&
+			   message->st.st_mtime < time(NULL) - OVERDUE_S;
+	report->held = (turn->relay_fails && report->taken == 0) ||
+		       (result == POST_REFUSED && report->refusals >= QUEUE_REFUSALS);
+	report->refusals += result == POST_REFUSED && !report->held;
+	return report->held ? POST_LATER : result;
+}
+
+/* The site's own words come last, so that they cannot pass for the others. */
+static void add_to_journal(const struct turn *turn, const struct message *message,
+			   const char *outcome, const char *why)
+{
+	char script[HEADER_SCRIPT_BYTES], id[128], from[128], note[sizeof(from) + 32] = "";
+
+	headers_get(&message->headers, HEADER_SCRIPT, script, sizeof(script));
+	headers_get(&message->headers, "Message-ID", id, sizeof(id));
+	if (message->from_replaced)
+		snprintf(note, sizeof(note), "; replaced From: %s",
+			 headers_get(&message->headers, "From", from, sizeof(from)));
+	if (journal_add(turn->journal, "%s to %s: %s; script: %s; Message-ID: %s; file: %.*s%s",
+			outcome, message->to, why, script[0] ? script : "none", id[0] ? id : "none",
+			message->entry->id_bytes, message->entry->name, note) < 0)
+		log_warn("%s: write its mail log", turn->site->name);
+}
+
+static enum posted send_file(const struct turn *turn, int fd, const struct queue_entry *entry,
+			     struct turn_report *report)
+{
+	static struct message message;
+	enum posted result = POST_REFUSED;
+	const char *outcome = "refused";
+
+	memset(&message, 0, sizeof(message));
+	message.entry = entry;
+	const char *why = load(fd, &message);
+	if (!why) {
+		result = post_message(turn, fd, &message, report->response);
+		result = judge(turn, &message, result, report);
+		why = report->response;
+	}
+	if (result == POSTED) {
+		outcome = "taken";
+	} else if (result != POST_REFUSED && message.st.st_mtime > time(NULL) - KEPT_S) {
+		outcome = report->held ? "held" : "not taken now";
+	} else if (result != POST_REFUSED) {
+		outcome = "given up";
+		result = POST_REFUSED;
+	}
+	log_info("%s: to %s: %s: %s%s", turn->site->name, message.to, outcome,
+		 isdigit((unsigned char)*why) ? "the relay responded with " : "", why);
+	if (result == POSTED || result == POST_REFUSED)
+		add_to_journal(turn, &message, outcome, why);
+	return result;
 }
 
 /*
@@ -126,7 +223,7 @@ static void attempt(const struct turn *turn, int folder, const struct queue_entr
 	const int fd = served_open(folder, tried, 0);
 	if (fd < 0)
 		log_warn("%s: open a message", turn->site->name);
-	const enum posted result = fd < 0 ? POST_LATER : send_file(turn, fd, report);
+	const enum posted result = fd < 0 ? POST_LATER : send_file(turn, fd, message, report);
 	if (fd >= 0)
 		close(fd);
 	report->taken += result == POSTED;
@@ -135,6 +232,7 @@ static void attempt(const struct turn *turn, int folder, const struct queue_entr
 	if (result != POSTED && result != POST_REFUSED)
 		return;
 	report->waiting--;
+	report->kept += result == POST_REFUSED;
 	if (result == POSTED || renameat(folder, tried, folder, refused) < 0)
 		unlinkat(folder, tried, 0);
 }
@@ -144,21 +242,26 @@ static bool may_go_on(const struct turn *turn, const struct turn_report *report)
 {
 	struct pollfd stop = {.fd = turn->stop, .events = POLLIN};
 
-	return !report->no_relay && !report->failed && poll(&stop, 1, 0) == 0 &&
-	       serving_is(turn->site->address->name, NULL);
+	return !report->no_relay && !report->held && !report->failed && poll(&stop, 1, 0) == 0 &&
+	       serving_is(turn->site->address->name, NULL) && !quarantine_has(turn->site->name);
 }
 
 struct turn_report queue_run(const struct turn *turn, int folder)
 {
-	struct batch batch = {.turn = turn, .now_ms = clock_now_ms(CLOCK_REALTIME)};
-	const long files = folder_walk(folder, add_to_batch, &batch);
-	struct turn_report report = {.waiting = batch.waiting, .overfull = files > QUEUE_FILES_MAX};
+	struct batch batch = {
+		.turn = turn, .now_ms = clock_now_ms(CLOCK_REALTIME), .folder = folder};
 	size_t done = 0;
 
-	if (files < 0) {
+	if (turn->requeue_since)
+		folder_walk(folder, requeue_if_recent, &batch);
+	const long files = folder_walk(folder, add_to_batch, &batch);
+	struct turn_report report = {.waiting = batch.waiting,
+				     .kept = batch.kept,
+				     .refusals = turn->refusals,
+				     .overfull = files > QUEUE_FILES_MAX,
+				     .failed = files < 0};
+	if (report.failed)
 		log_warn("%s: read " QUEUE_FOLDER, turn->site->name);
-		return (struct turn_report){.failed = true};
-	}
 	const uint64_t end_ms = loop_now_ms() + TURN_MS;
 	while (done < batch.count && done < turn->attempts && loop_now_ms() < end_ms &&
 	       may_go_on(turn, &report))
