@@ -88,7 +88,9 @@ def web(request, tmp_path_factory):
     peers.packages()
     s = secure_site({"srv/a.example/index.php": TELL, "srv/a.example/xmlrpc.php": "<?php", "srv/a.example/file.txt": "text"})
     s.pair, s.acme = trusted_authority(s, tmp_path_factory.mktemp("authority"))
-    change_cluster(s, top=f"{TOP_LINES}front-proxy = {request.param}", a="login-limit = 2/24h\nrate-limit = /file.txt 1/24h")
+    s.blocks = request.param != "no"
+    change_cluster(s, top=f"{TOP_LINES}front-proxy = {request.param}" + "\nblock = 127.0.3.0/24" * s.blocks,
+                   a="login-limit = 2/24h\nrate-limit = /file.txt 1/24h")
     with s, Inside(f"/proc/{s.main_pid()}/ns/net"):
         for name in ("https", "lighttpd", "php-cgi@a.example", *["nginx"] * (request.param != "no")):
             s.wait_state(name, "ready")
@@ -112,6 +114,16 @@ def test_php_and_the_log_see_the_client(web, tmp_path, version):
     assert seen(STRANGER, 80) == (STRANGER, "80", "http") and seen(BALANCER, 443) == (BALANCER, "443", "https")
     log = pathlib.Path(f"/proc/{web.main_pid()}/root/run/access-log/a.example")
     wait_for("the log", lambda: re.search(r"(?m)^2001:db8::5 a.example ", log.read_text()))
+
+
+@pytest.mark.parametrize("one_socket", [False, True], ids=["IPv4", "IPv4 as IPv6"])
+def test_a_block_goes_by_the_clients_own_address(web, tmp_path, one_socket):
+    if not web.blocks:
+        pytest.skip("lighttpd alone blocks nothing")
+    with balancer(tmp_path, "send-proxy-v2", one_socket):
+        assert [status("/index.php", source) for source in ("127.0.3.1", "127.0.4.1")] == [403, 200]
+        assert web.in_network("curl", "-sk", "--noproxy", "*", "--interface", "127.0.3.1", "-w", "%{http_code} by %{http_version}",
+                              "https://127.0.0.1:8443/index.php").stdout == "403 by 2"
 
 
 @pytest.mark.parametrize("network, one_socket", [("127.0.1", False), ("127.0.2", True)], ids=["IPv4", "IPv4 as IPv6"])

@@ -140,6 +140,11 @@ def test_all_nodes_respond_in_the_order_of_the_file(cluster):
     cluster.run("--node=all", "status", "settings-store", code=1)
 
 
+def test_the_php_nodes_are_asked_for_outgoing_connections(cluster):
+    errors = cluster.run("outgoing", "--to", "192.0.2.7", "--at", "2027-01-05 14:32", key="read", code=1).stderr
+    assert re.findall(r"(?m)^(\w+): .*found no records", errors) == [name for name in NODES if name.startswith("php")]
+
+
 @pytest.mark.parametrize("words, message", [
     ("--node=all poweroff", "can take all sites offline"), ("--node=all site add b.example --yes", "one node only"),
     ("--node=all site rename a.example b.example --yes", "one node only"), ("--node=all database dump a.example", "one node only"),
