@@ -167,6 +167,9 @@ def test_a_time_and_a_destination_lead_to_the_site_after_a_reboot(top, tmp_path)
         assert outgoing(node).stdout.split()[3:9] == ["2", "0", "a.example", "2", "0", "b.example"]
         for other in (utc(3600), utc(-3600)):
             assert "no such connection; the oldest record is of 2" in outgoing(node, "--to", OUTSIDE, "--at", other).stdout
+        begun, ended = utc(3 * 86400 + 3000), utc(3 * 86400)
+        (tmp_path / "outgoing" / f"{begun}-0").write_text(f"{begun} {ended} old.example sent tcp {OUTSIDE} 22 7\n")
+        assert rows(node, "--to", OUTSIDE, "--at", "3d") == {("old.example", "sent", "tcp", OUTSIDE, 22): 7}
         for wrong in (["--to=example.org"], ["--at=noon"], [OUTSIDE], ["--at=1h", "--since=1h"]):
             assert outgoing(node, *wrong).returncode == 2
 
