@@ -47,16 +47,25 @@ static int connected(const struct sockaddr_in *server)
 	return fd;
 }
 
+static int listening(struct sockaddr_in *server)
+{
+	const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	*server = (struct sockaddr_in){.sin_family = AF_INET,
+				       .sin_addr = {htonl(INADDR_LOOPBACK + 1)}};
+	assert_int_equal(bind(fd, (struct sockaddr *)server, sizeof(*server)), 0);
+	assert_int_equal(listen(fd, 4), 0);
+	getsockname(fd, (struct sockaddr *)server, &(socklen_t){sizeof(*server)});
+	return fd;
+}
+
 static void only_a_connection_that_sends_in_vain_is_cut(void **state)
 {
-	struct sockaddr_in server = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	struct sockaddr_in server;
 	const struct sock_fprog drop = {1, &(struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0)};
-	const int listener = socket(AF_INET, SOCK_STREAM, 0);
+	const int listener = listening(&server);
 
 	(void)state;
-	assert_int_equal(bind(listener, (struct sockaddr *)&server, sizeof(server)), 0);
-	assert_int_equal(listen(listener, 4), 0);
-	getsockname(listener, (struct sockaddr *)&server, &(socklen_t){sizeof(server)});
 	connected(&server);
 	close(accept(listener, NULL, NULL));
 	if (tcp_abort(server.sin_addr, ntohs(server.sin_port), false) < 0) {
@@ -74,11 +83,40 @@ static void only_a_connection_that_sends_in_vain_is_cut(void **state)
 	assert_int_equal(info_of(well).tcpi_state, TCP_ESTABLISHED);
 }
 
+/* A paused node resumed, acknowledged a request and reset itself. The client waited for a minute. */
+static void a_connection_that_its_server_has_forgotten_ends(void **state)
+{
+	struct sockaddr_in server;
+	const int listener = listening(&server);
+	const int idle = connected(&server), forgetful = accept(listener, NULL, NULL);
+	const int well = connected(&server), slow = accept(listener, NULL, NULL);
+	char byte;
+
+	(void)state;
+	assert_int_equal(write(idle, "?", 1) + write(well, "?", 1), 2);
+	while (info_of(idle).tcpi_unacked != 0)
+		poll(NULL, 0, 10);
+	/* In this mode it closes without a packet. */
+	if (setsockopt(forgetful, IPPROTO_TCP, TCP_REPAIR, &(int){1}, sizeof(int)) < 0) {
+		puts("skipped: TCP_REPAIR and raw sockets need root");
+		skip();
+	}
+	close(forgetful);
+	moved_cut(server.sin_addr, ntohs(server.sin_port));
+	assert_int_equal(info_of(idle).tcpi_state, TCP_ESTABLISHED);
+	moved_tickle(server.sin_addr, ntohs(server.sin_port));
+	assert_int_equal(poll(&(struct pollfd){idle, POLLIN, 0}, 1, 10000), 1);
+	assert_int_equal(info_of(idle).tcpi_state, TCP_CLOSE);
+	assert_int_equal(write(slow, "!", 1), 1);
+	assert_int_equal(read(well, &byte, 1), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_server_gets_its_own_time_and_a_stuck_one_does_not),
 		cmocka_unit_test(only_a_connection_that_sends_in_vain_is_cut),
+		cmocka_unit_test(a_connection_that_its_server_has_forgotten_ends),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

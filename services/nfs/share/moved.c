@@ -2,13 +2,16 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "services/node/address/visitor.h"
 #include "src/base/log.h"
 #include "src/kernel/arp.h"
 #include "src/kernel/netlink.h"
 #include "src/kernel/tcp_abort.h"
+#include "src/kernel/tcp_look.h"
 
 int moved_listen(struct in_addr own)
 {
@@ -58,4 +61,49 @@ unsigned moved_cut(struct in_addr server, uint16_t port)
 		return (unsigned)cut;
 	log_warn("end the connections to %s", inet_ntoa(server));
 	return 0;
+}
+
+struct tickler {
+	int raw;
+	struct in_addr server;
+};
+
+static struct in6_addr mapped(uint32_t address)
+{
+	struct in6_addr wide = {.s6_addr = {[10] = 0xff, 0xff}};
+
+	memcpy(wide.s6_addr + 12, &address, sizeof(address));
+	return wide;
+}
+
+static void tickle(const struct tcp_connection *connection, void *context)
+{
+	const struct inet_diag_sockid *id = &connection->message.id;
+	const struct tickler *tickler = context;
+	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr = {id->idiag_src[0]}};
+	const struct visitor client = {.client = mapped(id->idiag_src[0]),
+				       .server = mapped(id->idiag_dst[0]),
+				       .client_port = ntohs(id->idiag_sport),
+				       .server_port = ntohs(id->idiag_dport)};
+	uint8_t packet[VISITOR_PROBE_BYTES];
+
+	if (id->idiag_dst[0] == tickler->server.s_addr &&
+	    sendto(tickler->raw, packet, visitor_write_probe(&client, packet), MSG_DONTWAIT,
+		   (const struct sockaddr *)&own, sizeof(own)) < 0)
+		log_warn("tickle a connection to %s", inet_ntoa(tickler->server));
+}
+
+void moved_tickle(struct in_addr server, uint16_t port)
+{
+	struct tickler tickler = {socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW), server};
+	struct netlink netlink;
+
+	tcp_abort_open(&netlink);
+	if (tickler.raw < 0 || netlink.fd < 0 ||
+	    tcp_look(&netlink, AF_INET, 1U << TCP_LOOK_ESTABLISHED, port, tickle, &tickler) < 0)
+		log_warn("tickle the connections to %s", inet_ntoa(server));
+	if (netlink.fd >= 0)
+		netlink_close(&netlink);
+	if (tickler.raw >= 0)
+		close(tickler.raw);
 }

@@ -23,5 +23,11 @@ int moved_listen(struct in_addr own);
 bool moved_announced(int fd, struct in_addr server);
 /* Destroys the connections to `server` that have sent in vain. How many; failures are printed. */
 unsigned moved_cut(struct in_addr server, uint16_t port);
+/*
+ * For a connection that waits for a response and sends nothing. Hands this kernel a segment in the
+ * server's name that is out of sequence. The kernel sends the server an ACK (RFC 9293, 3.10.7.4). A
+ * server that knows the connection ignores it, and any other resets it. Failures are printed.
+ */
+void moved_tickle(struct in_addr server, uint16_t port);
 
 #endif

@@ -54,6 +54,7 @@
 #define UMOUNT_FORCE_MS	    2000
 #define REPEATED_MS	    200	  /* an announcement so soon after another one is the same */
 #define STANDBY_PATIENCE_MS 30000 /* longer than a takeover */
+#define OVERDUE_MS	    (2 * SERVER_PROBE_INTERVAL_MS)
 #define LOG_EVERY_TRIES	    20
 
 static void sleep_ms(int ms)
@@ -275,6 +276,8 @@ static void server_announced(struct server_probe *probe, struct in_addr server, 
 	silence_announced(silence, *last_ms);
 	if (moved_cut(server, NFS_PORT) > 0)
 		log_info("%s has moved: connecting anew", inet_ntoa(server));
+	if (*last_ms - silence->heard_ms > OVERDUE_MS)
+		moved_tickle(server, NFS_PORT);
 	if (server_probe_ask(probe))
 		log_info("%s is announced: asking anew", inet_ntoa(server));
 }
