@@ -63,7 +63,7 @@ void share_defaults(const struct cluster *cluster, struct cluster_share *entry)
 /* A visitor of one site must never be sent to the pages of another. */
 static void assign_ports(struct parser *parser)
 {
-	const struct cluster *cluster = parser->cluster;
+	struct cluster *cluster = parser->cluster;
 	uint8_t taken[(UINT16_MAX + 1) / 8] = {0};
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
@@ -86,6 +86,8 @@ static void assign_ports(struct parser *parser)
 			break;
 		}
 		taken[site->port / 8] |= (uint8_t)(1U << site->port % 8);
+		cluster->resting_ports[site->port / 8] |=
+			(uint8_t)(site_can_rest(site) << site->port % 8);
 	}
 }
 

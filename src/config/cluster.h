@@ -73,6 +73,7 @@ struct cluster {
 	struct cluster_address address[CLUSTER_ADDRESSES_MAX];
 	/* What each part of the file says, whatever it looks like. */
 	uint64_t part[CLUSTER_PARTS][DIGEST_BYTES / sizeof(uint64_t)];
+	uint8_t resting_ports[(UINT16_MAX + 1) / 8]; /* a bit for each site that can rest */
 
 	/* Only in a process that has parsed the file, so never in process 1: src/site/site.h. */
 	struct cluster_share *share, *certificates, *ssh;

@@ -312,6 +312,7 @@ static const struct codec_layout cluster = LAYOUT(
 	ARRAY(node, node_count, node),
 	ARRAY(address, address_count, address),
 	BYTES(part),
+	BYTES(resting_ports),
 	/* Process 1 knows no sites. */
 	LOCAL(share),
 	LOCAL(certificates),

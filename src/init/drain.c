@@ -35,11 +35,25 @@ static bool has_clients(const struct instance *instance, struct clients_snapshot
 	return false;
 }
 
-/* Also one that waits for its start: `wake` holds the connections of a resting site meanwhile. */
-static bool may_have_clients(const struct graph_service *service)
+/* `wake` holds such a connection at the site's own port, while the site has no running services. */
+static bool resting_site_has_clients(struct clients_snapshot *snapshot)
 {
-	return life_is_active(&service->life) || service->block == GRAPH_REQUIREMENT ||
-	       service->block == GRAPH_ORDER;
+	const struct cluster_view *view = cluster_view();
+	struct listen_def listen = {.socket_type = SOCK_STREAM};
+
+	if (strcmp(view->self->role, "php") != 0)
+		return false;
+	for (unsigned port = 0; port <= UINT16_MAX; port++) {
+		if (!(view->cluster->resting_ports[port / 8] >> port % 8 & 1))
+			continue;
+		const struct sockaddr_in address = {.sin_family = AF_INET,
+						    .sin_port = htons((uint16_t)port),
+						    .sin_addr = view->self->address.address};
+		memcpy(&listen.address, &address, sizeof(address));
+		if (clients_remote(snapshot, &listen) != 0)
+			return true; /* or not known */
+	}
+	return false;
 }
 
 /* Members of a pool have their sockets in common. */
@@ -50,12 +64,16 @@ static void look(struct supervisor *sv)
 	watch.awaits[0] = '\0';
 	for (size_t i = 0; i < sv->count; i++) {
 		int pool = sv->node[i].pool;
-		if (!may_have_clients(&sv->service[i]) || !has_clients(sv->instance[i], &snapshot))
+		if (!life_is_active(&sv->service[i].life) ||
+		    !has_clients(sv->instance[i], &snapshot))
 			continue;
 		snprintf(watch.awaits, sizeof(watch.awaits), "%s answers who is connected to it",
 			 sv->instance[pool >= 0 ? (size_t)pool : i]->def->name);
 		break;
 	}
+	if (!watch.awaits[0] && resting_site_has_clients(&snapshot))
+		snprintf(watch.awaits, sizeof(watch.awaits),
+			 "a request waits for its site to wake");
 	clients_snapshot_free(&snapshot);
 	if (watch.awaits[0])
 		return;

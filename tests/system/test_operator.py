@@ -121,18 +121,17 @@ def connect(cluster, client, server, port):
 
 @real_cluster
 @pytest.mark.timed("real leases")
-def test_a_drain_waits_for_the_client_of_a_site_that_is_still_waking():
-    """The test holds the connection, as `wake` does until the site is mounted."""
+def test_a_drain_waits_for_a_request_that_waits_for_its_site():
+    """The test holds the connection, as `wake` does until the node has memory for the site."""
     nodes = {"data1": "data", "php1": "php", "php2": "php", "web1": "web"}
-    site = {"mount": "description = slow\nkind = oneshot\nstart = /bin/sleep 600\nstart-timeout = none\n",
-            "pages": SLEEP + "listen = tcp %{address}:9000\nrequires = mount\n"}
-    with LeaseCluster(nodes, {}, voters=["data1", "php2", "web1"], extra={"php1": site}) as cluster:
+    site = "[site a.example]\naddress = nfs\nport = 9000\nidle-stop = 1h\n"
+    with LeaseCluster(nodes, {"nfs": ("data", "data1")}, voters=["data1", "php2", "web1"], options=site) as cluster:
         cluster.start()
         with cluster.network.enter(cluster.network.name(cluster.nodes["php1"].index)):
             waker = socket.create_server(("", 9000))
         with waker, connect(cluster, "web1", "php1", 9000):
             drain = cluster.nodes["php1"].supervised.ctl_begin("drain", "--force")
-            assert any("pages answers who is connected to it" in line for line in drain.stderr)
+            assert any("a request waits for its site to wake" in line for line in drain.stderr)
         assert "holds nothing" in "".join(drain.communicate(timeout=60))
 
 
