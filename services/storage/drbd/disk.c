@@ -52,12 +52,22 @@ static int has_metadata(const char *disk)
 	return found;
 }
 
+static bool is_half_made(const char *disk)
+{
+	const int fd = open(disk, O_RDONLY | O_EXCL | O_CLOEXEC);
+	const bool half = fd >= 0 && drbd_has_only_new_log(fd);
+
+	if (fd >= 0)
+		close(fd);
+	return half;
+}
+
 static int make_metadata(const char *disk)
 {
 	char *const argv[] = {DRBD_META,    "--force",	DRBD_MINOR,  "v08",
 			      (char *)disk, "internal", "create-md", NULL};
 
-	if (blank_check_path(disk) != 1) {
+	if (!is_half_made(disk) && blank_check_path(disk) != 1) {
 		log_warnx("disk %s: neither blank nor a disk of DRBD; wipe it by hand if its "
 			  "content may go",
 			  disk);
@@ -141,8 +151,7 @@ int drbd_prepare_disk(char *disk)
 	return read_term(disk);
 }
 
-/* 0 if it cannot be opened: the attach then says why. */
-static uint64_t size_mib(const char *disk)
+uint64_t drbd_size_mib(const char *disk)
 {
 	const int fd = open(disk, O_RDONLY | O_CLOEXEC);
 
@@ -178,7 +187,7 @@ int drbd_attach(const char *disk, bool pair)
 				     NULL};
 
 	snprintf(min_rate, sizeof(min_rate), "--c-min-rate=%uM", drbd_min_rate(capacity_read()));
-	snprintf(extents, sizeof(extents), "--al-extents=%u", drbd_al_extents(size_mib(disk)));
+	snprintf(extents, sizeof(extents), "--al-extents=%u", drbd_al_extents(drbd_size_mib(disk)));
 	if (drbd_run("apply the activity log", log) < 0)
 		return -1;
 	return drbd_run("attach the disk", attach_argv);

@@ -53,6 +53,8 @@ int drbd_run(const char *what, char *const argv[]);
  * -1 with a message printed. */
 int drbd_prepare_disk(char *disk);
 int drbd_attach(const char *disk, bool pair);
+/* 0 if it cannot be opened. */
+uint64_t drbd_size_mib(const char *disk);
 /* Which operator's word the attached disk follows: src/cluster/fence.h, rule 13. */
 uint32_t drbd_term(void);
 /*

@@ -12,6 +12,9 @@
 #define SECTOR_BYTES	       512
 #define MAGIC		       0x8374026b
 #define MAGIC_UNCLEAN	       0x8374026c
+#define LOG_BLOCKS	       8
+#define LOG_MAGIC	       0x69cb65a2
+#define LOG_INITIALIZED	       0xffff
 #define BYTES_PER_BITMAP_BLOCK (INT64_C(8) * DRBD_BLOCK_BYTES * DRBD_BLOCK_BYTES)
 
 /* Big-endian: struct meta_data_on_disk of drivers/block/drbd/drbd_main.c. */
@@ -41,6 +44,32 @@ static bool read_superblock(int disk, int64_t at, struct superblock *super)
 	return pread(disk, super, sizeof(*super), at) == sizeof(*super) &&
 	       (be32toh(super->magic) == MAGIC || be32toh(super->magic) == MAGIC_UNCLEAN) &&
 	       be32toh(super->bytes_per_bit) == DRBD_BLOCK_BYTES;
+}
+
+/* Big-endian: struct al_transaction_on_disk of drivers/block/drbd/drbd_actlog.c. */
+struct transaction {
+	uint32_t magic, number, checksum;
+	uint16_t type;
+	uint8_t rest[DRBD_BLOCK_BYTES - 14];
+};
+
+bool drbd_has_only_new_log(int disk)
+{
+	static const struct transaction zeros;
+	struct transaction block;
+	struct blank_finding finding;
+	const int64_t super = superblock_at(blank_size(disk));
+	const int64_t log = super - (int64_t)LOG_BLOCKS * DRBD_BLOCK_BYTES;
+
+	for (int64_t at = log; at <= super; at += DRBD_BLOCK_BYTES) {
+		if (pread(disk, &block, sizeof(block), at) != sizeof(block))
+			return false;
+		const bool is_new =
+			be32toh(block.magic) == LOG_MAGIC && be16toh(block.type) == LOG_INITIALIZED;
+		if (!is_new && memcmp(&block, &zeros, sizeof(block)) != 0)
+			return false;
+	}
+	return blank_check(disk, (uint64_t)log, &finding) == 1;
 }
 
 int drbd_read_layout(int disk, struct drbd_layout *layout)

@@ -2,6 +2,7 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_METADATA_H
 #define SUPERVISOR_SERVICES_DRBD_METADATA_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define DRBD_BLOCK_BYTES 4096 /* for each bit of the bitmap */
@@ -10,6 +11,10 @@ struct drbd_layout {
 	uint64_t blocks;	/* of the replicated device, which begins where the disk does */
 	uint64_t bitmap_offset; /* bytes */
 };
+
+/* Whether the disk is blank but for an activity log that was never used. drbdmeta writes that before
+ * the superblock. Needs `disk` without O_DIRECT. */
+bool drbd_has_only_new_log(int disk);
 
 /* All return -1 with errno. */
 int drbd_read_layout(int disk, struct drbd_layout *layout);

@@ -4,8 +4,8 @@
  * and our own DLM control.
  *
  * Only the node with the lower id ever formats, and it does so before its DLM control starts; the
- * other node's DLM control is ready only when it has met that one. So whoever comes to mount finds
- * the filesystem made, and nobody has to look for it again and again.
+ * other node's DLM control is ready only when it has met that one. If the first node dies meanwhile,
+ * the other one refuses to mount until the format is finished (format.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,81 +18,24 @@
 
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/ocfs2/feature.h"
+#include "services/storage/ocfs2/format.h"
 #include "services/storage/ocfs2/inode_cache.h"
 #include "services/storage/ocfs2/repair.h"
 #include "services/storage/ocfs2/superblock.h"
 #include "services/storage/ocfs2/upgrade.h"
 #include "src/base/log.h"
-#include "src/base/subprocess.h"
-#include "src/kernel/blank.h"
 #include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
-#define MKFS "/usr/sbin/mkfs.ocfs2"
-#define CLUSTER_STACK \
-	"pcmk" /* any four letters but o2cb mean "user" to the kernel; mkfs knows these */
 #define CLUSTER_NAME_MAX 16 /* OCFS2_CLUSTER_NAME_LEN */
-#define SMALL_BYTES	 (INT64_C(4) << 30)
 #define WINDOW_PART	 64
 #define WINDOW_MAX_MIB	 64
 #define UMOUNT_RETRIES	 50
 #define UMOUNT_RETRY_MS	 100
 
-/* 1: there is an OCFS2, 0: there is none, -1: unreadable (said). */
-static int has_filesystem(int64_t *size_bytes)
-{
-	int fd = open(DRBD_DEVICE, O_RDONLY | O_CLOEXEC);
-	if (fd < 0) {
-		log_warn("open " DRBD_DEVICE);
-		return -1;
-	}
-	*size_bytes = blank_size(fd);
-	int found = -1;
-	if (*size_bytes < 0)
-		log_warn("ask for the size of " DRBD_DEVICE);
-	else
-		found = blank_holds(fd, (uint64_t)*size_bytes, BLANK_KIND_OCFS2);
-	close(fd);
-	return found;
-}
-
-static int make_filesystem(const struct cluster *cluster, int64_t size_bytes)
-{
-	char cluster_name[NAME_BYTES + 16];
-
-	snprintf(cluster_name, sizeof(cluster_name), "--cluster-name=%s", cluster->name);
-	char *const argv[] = {MKFS,
-			      "-F",
-			      "-b",
-			      "4K",
-			      "-C",
-			      "4K",
-			      "-N",
-			      "2",
-			      "-J",
-			      size_bytes < SMALL_BYTES ? "size=8M" : "size=64M",
-			      "-T",
-			      "mail",
-			      "--fs-features=discontig-bg,usrquota,norefcount",
-			      "--cluster-stack=" CLUSTER_STACK,
-			      cluster_name,
-			      "-L",
-			      SUPER_LABEL,
-			      DRBD_DEVICE,
-			      NULL};
-	log_info(DRBD_DEVICE " is blank: making an OCFS2 filesystem");
-	int rc = subprocess_run(argv);
-	if (rc < 0)
-		log_warn("run " MKFS);
-	else if (rc != 0)
-		log_warnx(MKFS " ended with %d", rc);
-	return rc == 0 ? 0 : 1;
-}
-
 static int format(void)
 {
 	struct worker_context context;
-	int64_t size_bytes = 0;
 
 	worker_load_only(&context, NULL);
 	if (strlen(context.cluster->name) > CLUSTER_NAME_MAX) {
@@ -102,14 +45,16 @@ static int format(void)
 	}
 	if (context.peer && context.self->id > context.peer->id)
 		return 0;
-	int found = has_filesystem(&size_bytes);
-	if (found > 0)
+	switch (format_state(DRBD_DEVICE)) {
+	case FORMAT_UNREADABLE:
+		return 1;
+	case FORMAT_DONE:
 		return upgrade_filesystem(DRBD_DEVICE) < 0;
-	if (found < 0)
-		return 1;
-	if (blank_check_path(DRBD_DEVICE) != 1)
-		return 1;
-	return make_filesystem(context.cluster, size_bytes);
+	case FORMAT_MISLABELLED:
+		return !superblock_set_owner(DRBD_DEVICE, OWNER_CLUSTER);
+	default:
+		return !format_device(DRBD_DEVICE, context.cluster->name);
+	}
 }
 
 /*
@@ -118,29 +63,30 @@ static int format(void)
  * inode comes from what is left: a new disk of 128 MiB took 2,000 files. The size counts from the
  * next mount on.
  */
-static int window_mib(int64_t size_bytes)
+static int window_mib(void)
 {
-	const int64_t mib = (size_bytes >> 20) / WINDOW_PART;
+	const int64_t mib = (int64_t)drbd_size_mib(DRBD_DEVICE) / WINDOW_PART;
 
 	return mib < 1 ? 1 : mib > WINDOW_MAX_MIB ? WINDOW_MAX_MIB : (int)mib;
 }
 
 static int mount_filesystem(const char *directory)
 {
-	int64_t size_bytes;
 	char options[128];
 
+	const enum format_state state = format_state(DRBD_DEVICE);
+	if (state == FORMAT_ABSENT)
+		log_warnx(DRBD_DEVICE " holds no OCFS2 filesystem");
+	if (state == FORMAT_UNFINISHED)
+		log_warnx(DRBD_DEVICE " is not formatted yet: the first data node does that");
+	if (state != FORMAT_DONE && state != FORMAT_MISLABELLED)
+		return 1;
 	if (kernel_file_writef(CLUSTER_STACK, "/sys/fs/ocfs2/cluster_stack") < 0)
 		return 1;
 	if (mkdir(directory, 0755) < 0 && errno != EEXIST) {
 		log_warn("make %s", directory);
 		return 1;
 	}
-	int found = has_filesystem(&size_bytes);
-	if (found == 0)
-		log_warnx(DRBD_DEVICE " holds no OCFS2 filesystem");
-	if (found != 1)
-		return 1;
 	/*
 	 * localflocks: locks are those of the server that a share's clients all use; with
 	 * cluster-wide POSIX locks nfsd could not tell waiters that a lock is free.
@@ -149,7 +95,7 @@ static int mount_filesystem(const char *directory)
 	 */
 	snprintf(options, sizeof(options),
 		 "cluster_stack=" CLUSTER_STACK ",localflocks,barrier=1,localalloc=%d",
-		 window_mib(size_bytes));
+		 window_mib());
 	if (mount(DRBD_DEVICE, directory, "ocfs2", MS_NOATIME | MS_NOSUID | MS_NODEV, options) <
 	    0) {
 		log_warn("mount " DRBD_DEVICE " on %s", directory);

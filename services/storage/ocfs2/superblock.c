@@ -13,6 +13,7 @@
 #define COMPAT_AT	   0xdc
 #define INCOMPAT_AT	   0xe0
 #define RO_COMPAT_AT	   0xe4
+#define ROOT_AT		   0xe8
 #define FIRST_BITMAP_AT	   0x108
 #define LABEL_AT	   0x110
 #define LABEL_BYTES	   64
@@ -73,11 +74,14 @@ int superblock_read(int device, struct superblock *super)
 		return -1;
 	*super = (struct superblock){
 		.owner = owner_of(&block),
+		.formatting =
+			memcmp(block.byte + LABEL_AT, FORMAT_LABEL, sizeof(FORMAT_LABEL)) == 0,
 		.reflinks = number_at(&block, INCOMPAT_AT) & INCOMPAT_REFCOUNT,
 		.quotas = number_at(&block, RO_COMPAT_AT) & RO_COMPAT_QUOTAS,
 		.copies = number_at(&block, COMPAT_AT) & COMPAT_COPIES,
 		.discontiguous = number_at(&block, INCOMPAT_AT) & INCOMPAT_DISCONTIG,
 		.bytes = (int64_t)number_at(&block, CLUSTERS_AT) * OCFS2_BLOCK_BYTES,
+		.root = number_at(&block, ROOT_AT),
 		.first_bitmap = number_at(&block, FIRST_BITMAP_AT),
 	};
 	return 0;

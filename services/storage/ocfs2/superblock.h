@@ -10,6 +10,9 @@
 #define SUPER_AT	8192
 #define SUPER_SIGNATURE "OCFSV2"
 #define SUPER_LABEL	"shared"
+#define FORMAT_LABEL	"formatting" /* format.h */
+/* Any four letters but o2cb mean "user" to the kernel; mkfs knows these. */
+#define CLUSTER_STACK "pcmk"
 
 /*
  * tunefs.ocfs2 asks a cluster manager that we lack, unless the filesystem is marked as local to one
@@ -23,11 +26,13 @@ struct ocfs2_block {
 
 struct superblock {
 	enum superblock_owner owner;
+	bool formatting; /* it has FORMAT_LABEL */
 	bool quotas;
 	bool reflinks;	    /* the feature refcount */
 	bool copies;	    /* of the superblock, for emergencies */
 	bool discontiguous; /* the feature discontig-bg */
 	int64_t bytes;
+	uint64_t root;	       /* the block of the root directory's inode */
 	uint64_t first_bitmap; /* the block that describes the first clusters */
 };
 
