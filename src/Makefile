@@ -85,7 +85,8 @@ FUZZ := $(patsubst tests/fuzz/%.c,$(OUT)/%,$(sort $(wildcard tests/fuzz/fuzz_*.c
 # The simulator: what it simulates are these objects of the program.
 SIM_OBJECTS := $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard tests/sim/*.c)))
 SIM_PROTOCOL := $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/cluster/*.c)) src/gossip/wire.c \
-	src/gossip/way.c services/storage/dlm/control.c services/storage/dlm/view.c services/storage/dlm/wire.c)
+	src/gossip/way.c services/node/network/paths.c \
+	services/storage/dlm/control.c services/storage/dlm/view.c services/storage/dlm/wire.c)
 
 .PHONY: all supervisor unit fuzz sim FORCE
 .DELETE_ON_ERROR:

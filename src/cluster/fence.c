@@ -11,7 +11,6 @@
 #define SHOWS_QUICK   20
 #define SHOWS_SLOWER  10
 #define STATES_A_STEP 8
-#define LOSSY_TURNS   3u /* the peer may notice the lost link later */
 
 /* --- actions */
 
@@ -192,21 +191,14 @@ static void win(struct fence_stepping *s)
 	cut_link(s);
 }
 
-/* Rule 8. */
-static uint32_t courtesy_of(const struct fence_stepping *s)
-{
-	return (s->f->side + (s->lossy ? LOSSY_TURNS : 0)) * s->f->timers.courtesy_ms;
-}
-
 static void begin_campaign(struct fence_stepping *s)
 {
 	struct fence *f = s->f;
-	bool alone = fence_peer_over(f) || f->peer_dead || fence_peer_gives_way(f);
 	f->votes = f->denials = 0;
 	f->defeated = false;
 	f->asked = f->confirmed = false;
 	f->kept.forced = 0;
-	f->ask_due_ms = s->now + (alone ? 0 : courtesy_of(s));
+	fence_take_turn(s, 0);
 	if (!fence_has_signed(f)) /* its time is over: the next proposal has another number */
 		memset(&f->kept.proposed, 0, sizeof(f->kept.proposed));
 	fence_set_state(s, FENCE_CAMPAIGN);
@@ -219,8 +211,7 @@ static void ask(struct fence_stepping *s)
 	struct fence *f = s->f;
 	const struct fence_certificate *c = fence_campaign_certificate(f);
 	uint32_t base = f->kept.certificate.epoch;
-	if (f->kept.state != FENCE_CAMPAIGN || f->kept.yielded || !f->facts.up_to_date ||
-	    f->facts.silent || s->now < f->ask_due_ms)
+	if (s->now < fence_ask_ms(f))
 		return;
 	for (size_t i = 0; i < f->voter_count; i++) {
 		if (c->voter_boot[i] == 0 || (f->votes & 1u << i))
@@ -439,7 +430,7 @@ static void follow_campaign(struct fence_stepping *s)
 		order_link(s, FENCE_CONNECT, 0);
 		f->asked = false;
 		f->votes = 0;
-		f->ask_due_ms = s->now + f->timers.courtesy_ms + courtesy_of(s);
+		f->ask_due_ms = s->now + f->timers.courtesy_ms + fence_courtesy_ms(s);
 	}
 }
 
@@ -775,7 +766,9 @@ static void on_facts(struct fence_stepping *s, const struct fence_event *event)
 	if (f->side > 1)
 		return;
 	const bool claimed = fence_claims(f), silent = f->facts.silent;
+	const uint32_t unreached = f->facts.unreached;
 	f->facts = event->facts;
+	fence_on_reach(s, unreached);
 	/* An order on its way may still note it as behind. */
 	if (f->facts.up_to_date && fence_link_obeyed(f))
 		f->kept.forced = 0;
@@ -878,9 +871,8 @@ uint64_t fence_next_ms(const struct fence *fence)
 		return next;
 	if (is_open(fence))
 		next = fence->show_due_ms;
-	if (fence->kept.state == FENCE_CAMPAIGN && !fence->kept.yielded &&
-	    fence->facts.up_to_date && !fence->facts.silent && fence->ask_due_ms < next)
-		next = fence->ask_due_ms;
+	if (fence_ask_ms(fence) < next)
+		next = fence_ask_ms(fence);
 	if (fence->patient_until_ms != 0 && fence->patient_until_ms < next)
 		next = fence->patient_until_ms;
 	if (fence_has_yielded(&fence->kept) && fence->defeated && fence->lets_go_until_ms < next)

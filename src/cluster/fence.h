@@ -83,6 +83,11 @@
  *     peer's until it is away (FENCE_AWAY, which the caller sees to); then, and in any other state,
  *     it links nobody: DRBD would take whatever disk it meets for the current one.
  *
+ * 18. Votes travel outside the tunnel, and clients inside it. So a node asks reach_ms later for each
+ *     quarter of the live clients that it does not reach, and not at all while it reaches none.
+ *     When it reaches one again, the link gets time to come back first. None of this applies if the
+ *     peer is dead, has yielded or gives way. Like rule 8, it is no part of safety.
+ *
  * Of each member the caller delivers what its present life says, as far as it has met that: after
  * the first word of a new life nothing of an older one any more. Within a life words may be lost,
  * come late, twice and in any order.
@@ -103,6 +108,10 @@
 #define FENCE_NONE	  0xffffu
 #define FENCE_ACTIONS_MAX 64
 
+/* Of fence_facts.unreached. */
+#define FENCE_UNREACHED_MOST 3u /* or it is not known yet */
+#define FENCE_UNREACHED_ALL  4u
+
 struct fence_timers {
 	uint32_t ask_ms;      /* a campaign asks again that often */
 	uint32_t courtesy_ms; /* rule 8 */
@@ -116,6 +125,7 @@ struct fence_timers {
 	uint32_t doubt_ms;    /* with the link up, a peer that the gossip calls dead is cut off so
 				 much later */
 	uint32_t hear_ms;     /* rule 13: after that whoever is alive has been heard */
+	uint32_t reach_ms;    /* rule 18: a peer that waits so much less asks first */
 };
 
 /* Numbers are the wire's and of the messages to the supervising process. */
@@ -208,13 +218,14 @@ struct fence_facts {
 			       connect yet in this life */
 	bool writers;	    /* primary, or about to: there is something to freeze */
 	bool primary;
-	bool silent;	 /* the local disk has not answered for a while */
-	bool diskless;	 /* it gave errors and is not used: while connected, the peer's is */
-	uint32_t order;	 /* number of the last FENCE_CUT or FENCE_CONNECT that was carried out; 0:
+	bool silent;	/* the local disk has not answered for a while */
+	bool diskless;	/* it gave errors and is not used: while connected, the peer's is */
+	uint32_t order; /* number of the last FENCE_CUT or FENCE_CONNECT that was carried out; 0:
 			    none */
-	uint32_t term;	 /* on the local disk */
-	uint32_t unused; /* 0 */
-	uint64_t serial; /* of these facts: not 0, and greater each time */
+	uint32_t term;	/* on the local disk */
+	uint32_t
+		unreached; /* rule 18: quarters of the live clients, rounded up; 0 while connected */
+	uint64_t serial;   /* of these facts: not 0, and greater each time */
 };
 
 _Static_assert(sizeof(struct fence_facts) == 32, "no padding");
@@ -350,6 +361,7 @@ struct fence {
 	uint64_t connect_boot;		 /* the peer's life that the link was last made for */
 	bool discards;			 /* rule 14 */
 	bool away;			 /* an operator has drained this node */
+	uint64_t turn_ms;		 /* rule 18: its delay counts from then */
 	uint64_t ask_due_ms, show_due_ms, propose_due_ms, order_due_ms;
 };
 

@@ -47,6 +47,7 @@ void fence_init(struct fence *fence, const struct fence_config *config, uint64_t
 		if (config->data[side] == config->self)
 			fence->data_boot[side] = fence->boot_id;
 	}
+	fence->turn_ms = now_ms;
 	fence->ask_due_ms = fence->show_due_ms = fence->propose_due_ms = now_ms;
 }
 

@@ -11,5 +11,5 @@ bool fence_facts_valid(const struct fence_facts *facts)
 	for (size_t i = 0; i < offsetof(struct fence_facts, order); i++)
 		if (byte[i] > 1)
 			return false;
-	return facts->unused == 0 && facts->serial != 0;
+	return facts->unreached <= FENCE_UNREACHED_ALL && facts->serial != 0;
 }

@@ -1,8 +1,9 @@
 /*
  * Within src/cluster only: what the files of the fencing machine share. fence.c is the data node,
  * fence_certificate.c what it agrees on with its peer, fence_term.c what an operator's word
- * changes, fence_silence.c what a disk that hangs does, fence_yield.c who gives up, fence_voter.c
- * the voter. One struct fence_stepping lives while one event is handled.
+ * changes, fence_silence.c what a disk that hangs does, fence_yield.c who gives up, fence_turn.c
+ * who asks first, fence_voter.c the voter. One struct fence_stepping lives while one event is
+ * handled.
  */
 #ifndef SUPERVISOR_CLUSTER_FENCE_STEP_H
 #define SUPERVISOR_CLUSTER_FENCE_STEP_H
@@ -103,6 +104,15 @@ void fence_on_peer_yield(struct fence_stepping *s, const struct fence_message *m
 bool fence_inherits(const struct fence *f);
 /* Somebody is left who could go on. */
 bool fence_may_yield(const struct fence *f);
+
+/* fence_turn.c */
+uint32_t fence_courtesy_ms(const struct fence_stepping *s);
+/* Sets when this node asks: at once without a rival, else `after_ms` and its courtesy from now. */
+void fence_take_turn(struct fence_stepping *s, uint32_t after_ms);
+/* After new facts. */
+void fence_on_reach(struct fence_stepping *s, uint32_t unreached_before);
+/* When it asks the voters next; UINT64_MAX: not as things are. */
+uint64_t fence_ask_ms(const struct fence *f);
 
 /* fence_voter.c */
 /* 0: this voter's vote is `side`'s, for this certificate; else why not (enum fence_denial). */

@@ -308,7 +308,7 @@ struct cluster_state {
 
 _Static_assert(sizeof(struct setup_lease) == 72, "no padding");
 _Static_assert(sizeof(struct setup_node) == 144, "no padding");
-_Static_assert(offsetof(struct cluster_setup, node) == 1436, "no padding");
+_Static_assert(offsetof(struct cluster_setup, node) == 1440, "no padding");
 _Static_assert(sizeof(struct node_state) == 224, "no padding");
 _Static_assert(offsetof(struct member_said, boot_id) == 32, "no padding");
 _Static_assert(sizeof(struct member_view) == 296, "no padding");

@@ -2,6 +2,7 @@
 
 #define SECOND	 1000u
 #define STALL_MS 3000u /* ordinary: a disk repairs an error, a SAN switches paths */
+#define PROBE_MS 2000u /* until the tunnel has sent new probes, and judged them */
 #define TENTH	 100u
 
 /* DRBD has units of its own. */
@@ -65,6 +66,8 @@ void timers_derive(struct timers *t, const struct cluster *cluster, uint32_t wat
 		.failback_min = 3 * lease,
 	};
 	t->fence_silence = t->hold > t->gossip_dead ? t->hold : t->gossip_dead;
+	/* The peer may notice the lost link one ping later. */
+	t->fence_reach = t->drbd_ping_int + t->fence_courtesy + PROBE_MS;
 	t->drbd_connect_int = t->drbd_ping_int;
 	t->pause = shorter_of(t->drbd_ping_timeout, t->fence_silence - t->gossip_tick) * 8 / 10;
 	/* The sick node itself notices before that. */
@@ -127,6 +130,9 @@ size_t timers_values(const struct timers *t, struct timers_value *value)
 		 t->fence_meet},
 		{"fence-act", "a winner that cannot cut the link gives its votes back",
 		 t->fence_act},
+		{"fence-reach",
+		 "a data node asks so much later for each quarter of its clients that it misses",
+		 t->fence_reach},
 		{"gossip", "heartbeats", t->gossip_tick},
 		{"dead", "silence that makes a member dead, at least", t->gossip_dead},
 		{"silence", "after it a data node cuts its peer off, and campaigns",

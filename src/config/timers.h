@@ -25,7 +25,7 @@ struct timers {
 	/* Leases: struct lease_timers of src/cluster/lease.h. */
 	uint32_t grant, hold, renew, retry, courtesy;
 	/* Fencing: struct fence_timers of src/cluster/fence.h. */
-	uint32_t fence_ask, fence_courtesy, fence_show, fence_meet, fence_act;
+	uint32_t fence_ask, fence_courtesy, fence_show, fence_meet, fence_act, fence_reach;
 	/* Gossip: of membership_timers_default; not derived. `dead`: silent that long, at least. */
 	uint32_t gossip_tick, gossip_dead;
 	/* A data node takes the gossip's word for its peer's death once that has been silent for so

@@ -92,7 +92,8 @@ static struct setup_timers make_timers(const struct cluster *cluster,
 			  .wait_ms = t.wait,
 			  .watchdog_ms = open_ms,
 			  .doubt_ms = t.fence_silence - t.gossip_dead,
-			  .hear_ms = t.gossip_dead},
+			  .hear_ms = t.gossip_dead,
+			  .reach_ms = t.fence_reach},
 	};
 }
 

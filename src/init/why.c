@@ -137,6 +137,9 @@ static void storage_lines(uint32_t depth, struct why *why)
 					: "nothing was heard of the data nodes' agreement yet");
 	if (state == FENCE_CAMPAIGN) {
 		votes_line(depth + 1, why);
+		if (alive && facts->unreached == FENCE_UNREACHED_ALL)
+			add(why, depth + 1, "tunnel", "",
+			    "no client responds in the tunnel, so this node asks for no votes");
 	} else if (state == FENCE_BOOT) {
 		const char *lack = fence->unequal
 					   ? "both need the same watchdog: see their data profiles"

@@ -5,6 +5,9 @@
  * link is lost and comes back; the third voter reboots, and so forgets; each gossip process may be
  * replaced by one that knows only what was kept.
  *
+ * With -DTUNNEL, the tunnel of either data node or of both may be blocked while they are a pair. Such
+ * a node goes on only if the other one has yielded (rule 18).
+ *
  * Left out: disks that are behind, and what follows a reboot of a data node: those are in the
  * simulation (tests/sim/storage.c).
  *
@@ -13,7 +16,8 @@
  * cut), UNKEPT (what was voted dies with the process), BOLD (rule 9: asks for what was only signed
  * as if it were committed), KEEPS (who gives its votes back because its disk hangs goes on all the
  * same when that answers), GREEDY (rule 16: who hears that the other one has yielded goes on, also if
- * it did so itself, and later), EARLIER (… also if it has proposed something since).
+ * it did so itself, and later), EARLIER (… also if it has proposed something since). With
+ * TUNNEL: UNPROBED (asks whatever its probes say), STALE_PROBES (believes those from before the loss).
  */
 #define PAIRED	 0
 #define CAMPAIGN 1
@@ -46,6 +50,9 @@ byte votes[2];		/* bit by voter */
 bool reboots;
 byte boot = 1;		/* of voter 2 */
 bool met;		/* the proposer has met its second life: it hears the first no more */
+
+bool blocked[2];
+bool reaches[2] = true;	/* by its last probes */
 
 /* What each voter remembers. */
 byte voted[3], side[3];
@@ -97,6 +104,12 @@ inline yield()
 #define INHERITS(n) LEFT_TO(n)
 #else
 #define INHERITS(n) (LEFT_TO(n) && (!yielded[n] || !last[n] && (n == 0 || yield_last[0])))
+#endif
+
+#if defined(TUNNEL) && !defined(UNPROBED)
+#define MAY_ASK(n) (reaches[n] || HEARS_YIELD(n))
+#else
+#define MAY_ASK(n) true
 #endif
 
 /* Voter v is asked by s for e; b is the question's base. */
@@ -155,8 +168,15 @@ inline link()
 		:: linked[1 - s] -> losses++
 		:: else
 		fi;
+#if defined(TUNNEL) && !defined(STALE_PROBES)
+		reaches[s] = false;
+#endif
 		linked[s] = false
-	:: !linked[0] && !linked[1] && !cut[0] && !cut[1] ->
+#ifdef TUNNEL
+	:: losses == 0 -> blocked[s] = true
+	:: reaches[s] = !blocked[s]
+#endif
+	:: !linked[0] && !linked[1] && !cut[0] && !cut[1] && !blocked[0] && !blocked[1] ->
 		linked[0] = true; linked[1] = true
 	:: else
 	fi
@@ -173,7 +193,7 @@ inline campaign()
 		:: else
 		fi
 	:: state[s] == CAMPAIGN && linked[s] -> state[s] = PAIRED
-	:: state[s] == CAMPAIGN && !yielded[s] ->
+	:: state[s] == CAMPAIGN && !yielded[s] && MAY_ASK(s) ->
 		campaign_epoch(s, e);
 		if
 		:: e == committed[s] -> ask_committed[AT(s, e)] = true
@@ -255,6 +275,8 @@ active proctype world()
 	   }
 	:: atomic {
 		assert(!(state[0] == SOLO && state[1] == SOLO));
+		assert(!(state[0] == SOLO && blocked[0] && yield_epoch[1] == 0) &&
+		       !(state[1] == SOLO && blocked[1] && yield_epoch[0] == 0));
 		assert(!(state[0] == SOLO && linked[0] && linked[1]) &&
 		       !(state[1] == SOLO && linked[0] && linked[1]))
 	   }

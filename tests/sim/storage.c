@@ -119,7 +119,8 @@ const char *storage_life(const struct storage_world *w, unsigned i)
 bool storage_path(const struct storage_world *w, unsigned a, unsigned b)
 {
 	return w->node[a].up && w->node[b].up && !w->cut[a][b] && !w->cut[b][a] &&
-	       w->node[a].paused_until <= w->now && w->node[b].paused_until <= w->now;
+	       !w->blocked[a][b] && !w->blocked[b][a] && w->node[a].paused_until <= w->now &&
+	       w->node[b].paused_until <= w->now;
 }
 
 /* --- lives that are over */
@@ -229,7 +230,8 @@ static void start_process(struct storage_world *w, unsigned i)
 			   .wait_ms = w->plan.strict ? STORAGE_WAIT_MS : 0,
 			   .watchdog_ms = w->plan.strict ? STORAGE_WATCHDOG_MS : 0,
 			   .doubt_ms = w->plan.seed % 5 == 4 ? STORAGE_DOUBT_MS : 0,
-			   .hear_ms = STORAGE_HEAR_MS},
+			   .hear_ms = STORAGE_HEAR_MS,
+			   .reach_ms = STORAGE_REACH_MS},
 		.self = (uint16_t)i,
 		.data = {0, 1},
 		.voter_count = w->plan.voters,
@@ -394,7 +396,7 @@ static void perform(struct storage_world *w, unsigned i, const struct fence_acti
 			event.action = *action;
 			n->fifo_us = w->now + 500 > n->fifo_us ? w->now + 500 : n->fifo_us;
 			n->fifo_us += storage_between(w, 0, 2000);
-			if (n->fifo_us < w->now + 5000 && storage_below(w, 30) == 0) /* busy */
+			if (n->fifo_us < w->now + 5000 && storage_below(w, 30) == 0 && !w->prompt)
 				n->fifo_us += storage_below(w, 800 * STORAGE_US);
 			storage_post(w, event, n->fifo_us);
 			break;

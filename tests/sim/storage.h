@@ -31,6 +31,7 @@
  *   - no reset without a lost link, nor of a node whose disk answers for one whose disk hangs;
  *   - an operator's word that the other one is lost for good is heard with any whole disk, and with
  *     no torn one;
+ *   - when tunnels are blocked, the node that reaches more clients goes on, or neither resets;
  *   - when the faults are over somebody serves within a bound, and then both; then one of them
  *     dies, and the other serves.
  */
@@ -61,6 +62,9 @@
 #define STORAGE_ACT_MS	    500u
 #define STORAGE_KO_MS	    2000u /* DRBD's, for a write that the peer's disk does not take */
 #define STORAGE_DOUBT_MS    1000u /* of every fifth seed, as with a longer lease */
+/* Rule 18: the other node notices a lost link 1 s later, and its probes take a round more. */
+#define STORAGE_ROUND_MS 400u
+#define STORAGE_REACH_MS 2000u
 /* Rule 13: who is alive has been heard. */
 #define STORAGE_HEAR_MS 800u
 
@@ -92,6 +96,8 @@ struct storage_drbd {
 	uint64_t patience_us, broken_us;
 	uint64_t hangs_from, hangs_until; /* the disk does nothing */
 	bool silent;			  /* as it was told */
+	uint32_t unreached;		  /* likewise */
+	uint64_t probed_us;		  /* when the present round of probes ends */
 	bool attached;
 	uint64_t waits_us; /* since when a write waits for the peer; 0 */
 	struct storage_set pending;
@@ -219,6 +225,7 @@ struct storage_plan {
 	bool hangs;  /* disks do */
 	bool breaks; /* disks give errors */
 	bool words;  /* of an operator, and machines switched on against them */
+	bool tunnel; /* all but the gossip passes through one, which may be blocked */
 	bool strict; /* rule 12 of fence.h, and watchdogs */
 	bool trace;
 };
@@ -229,7 +236,8 @@ struct storage_world {
 	struct storage_node node[STORAGE_NODES];
 	struct storage_event *heap;
 	size_t heap_count, heap_room;
-	bool cut[STORAGE_NODES][STORAGE_NODES]; /* from, to */
+	bool cut[STORAGE_NODES][STORAGE_NODES];	    /* from, to */
+	bool blocked[STORAGE_NODES][STORAGE_NODES]; /* likewise, but only the tunnel */
 	uint32_t loss_permille, late_permille;
 	struct storage_set acked;
 	unsigned writes, acks, wins, resets, confirms;
@@ -244,6 +252,7 @@ struct storage_world {
 	unsigned recoveries, joins, serves, reads, servers;
 	uint64_t lost_boot[2]; /* the lives that last lost their link */
 	bool calm, flag_until_synced;
+	bool prompt;   /* no fence worker is slow: a winner's would give the votes back (rule 15) */
 	bool quiet[2]; /* nobody writes there */
 	char failure[600];
 };
@@ -284,7 +293,7 @@ void storage_post(struct storage_world *w, struct storage_event event, uint64_t 
 __attribute__((format(printf, 2, 3))) void storage_trace(struct storage_world *w,
 							 const char *format, ...);
 const char *storage_life(const struct storage_world *w, unsigned i);
-/* Both are on and awake, and nothing is cut either way. */
+/* Both are on and awake, and nothing is cut or blocked either way. */
 bool storage_path(const struct storage_world *w, unsigned a, unsigned b);
 /* message or lease. NULL, NULL: a beat of the failure detector. */
 void storage_send(struct storage_world *w, unsigned from, unsigned to,

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/node/network/paths.h"
+
 #define TICK_US (20 * STORAGE_US)
 #define SPLIT	2
 
@@ -84,6 +86,7 @@ void storage_send_facts(struct storage_world *w, unsigned i)
 		.diskless = d->attached && d->disk == DISK_NONE,
 		.order = d->order,
 		.term = d->term,
+		.unreached = d->connected ? 0 : d->unreached,
 		.serial = ++n->facts_serial,
 	};
 	uint64_t at = w->now + storage_between(w, 100, storage_below(w, 10) == 0 ? 60000 : 3000);
@@ -168,6 +171,8 @@ static void close_link(struct storage_world *w, unsigned i)
 		return;
 	storage_trace(w, "%s loses the link%s", storage_life(w, i), d->primary ? ", frozen" : "");
 	d->connected = d->source = d->target = d->peer_up_to_date = false;
+	d->unreached = w->plan.tunnel ? FENCE_UNREACHED_MOST : 0;
+	d->probed_us = w->now + storage_between(w, 1, 2) * STORAGE_ROUND_MS * STORAGE_US;
 	w->lost_boot[0] = w->node[0].boot;
 	w->lost_boot[1] = w->node[1].boot;
 	if (d->primary)
@@ -462,6 +467,26 @@ static void watch_link(struct storage_world *w, unsigned i)
 	}
 }
 
+/* The tunnel's probes. The voters that are no data nodes are the clients. */
+static void watch_clients(struct storage_world *w, unsigned i)
+{
+	struct storage_drbd *d = &w->node[i].drbd;
+	struct path paths[STORAGE_NODES];
+
+	if (!w->plan.tunnel || w->now < d->probed_us)
+		return;
+	d->probed_us = w->now + STORAGE_ROUND_MS * STORAGE_US;
+	for (unsigned k = 0; k < w->plan.voters; k++)
+		paths[k] = (struct path){.role = k < 2 ? "data" : "php",
+					 .alive = w->node[i].alive[k],
+					 .full = storage_path(w, i, k) &&
+						 storage_below(w, 1000) >= w->loss_permille};
+	const uint32_t before = d->unreached;
+	d->unreached = paths_unreached(paths, w->plan.voters);
+	if (d->unreached != before && !d->connected)
+		storage_send_facts(w, i);
+}
+
 /* Who has been told of the word for a while has no excuse any more. */
 static void watch_word(struct storage_world *w, unsigned i)
 {
@@ -593,6 +618,7 @@ void storage_drbd_tick(struct storage_world *w)
 		watch_disk(w, i);
 		watch_word(w, i);
 		watch_link(w, i);
+		watch_clients(w, i);
 		promote(w, i);
 		storage_dlm_tick(w, i);
 		storage_lease_tick(w, i);

@@ -11,11 +11,12 @@
 #include "tests/sim/storage.h"
 #include "tests/sim/sweep.h"
 
-#define SECOND	    (1000u * STORAGE_US)
-#define SERVE_LIMIT (25u * SECOND) /* after the last fault, all being on */
-#define PAIR_LIMIT  (60u * SECOND)
-#define HANGS_LIMIT (5u * SECOND) /* after a disk began to hang */
-#define TAKEOVER    (4u * SECOND) /* after a death, a majority being there */
+#define SECOND	      (1000u * STORAGE_US)
+#define SERVE_LIMIT   (25u * SECOND) /* after the last fault, all being on */
+#define PAIR_LIMIT    (60u * SECOND)
+#define HANGS_LIMIT   (5u * SECOND)  /* after a disk began to hang */
+#define BLOCKED_LIMIT (15u * SECOND) /* after a tunnel was blocked */
+#define TAKEOVER      (4u * SECOND)  /* after a death, a majority being there */
 
 static void usage(FILE *out)
 {
@@ -25,7 +26,7 @@ static void usage(FILE *out)
 	      "The pair of data nodes, its fencing, a model of DRBD, clients that write. All that\n"
 	      "goes wrong follows from the seed: power cuts, pauses, links cut (also one way),\n"
 	      "losses, late and doubled packets, gossip processes replaced, a node that leaves in\n"
-	      "order, an operator's word.\n",
+	      "order, an operator's word, blocked tunnels.\n",
 	      out);
 }
 
@@ -52,6 +53,23 @@ static void cut_some(struct storage_world *w)
 static void heal(struct storage_world *w)
 {
 	memset(w->cut, 0, sizeof(w->cut));
+	memset(w->blocked, 0, sizeof(w->blocked));
+}
+
+/* Outwards, inwards or both. */
+static void block_path(struct storage_world *w, unsigned a, unsigned b)
+{
+	const uint64_t ways = 1 + storage_below(w, 3);
+
+	w->blocked[a][b] |= ways & 1;
+	w->blocked[b][a] |= ways >> 1;
+}
+
+static void block_node(struct storage_world *w, unsigned i)
+{
+	storage_trace(w, "the tunnel of node %u is blocked", i);
+	for (unsigned k = 0; k < w->plan.voters; k++)
+		block_path(w, i, k);
 }
 
 static void pause_one(struct storage_world *w, unsigned i)
@@ -199,6 +217,10 @@ static void harm(struct storage_world *w)
 	unsigned data = (unsigned)storage_below(w, 2);
 	if (w->plan.hangs && storage_below(w, 6) == 0) {
 		storage_hang(w, data, storage_below(w, 8 * SECOND));
+		return;
+	}
+	if (w->plan.tunnel && storage_below(w, 6) == 0) {
+		block_node(w, i);
 		return;
 	}
 	if (w->plan.breaks && storage_below(w, 5) == 0) {
@@ -493,6 +515,88 @@ static void break_one(struct storage_world *w)
 	until_paired(w);
 }
 
+static void await_pair(struct storage_world *w)
+{
+	all_well(w);
+	until_paired(w);
+	storage_run(w, 3 * SECOND);
+}
+
+static void expect_winner(struct storage_world *w, unsigned i)
+{
+	const uint64_t boot = w->node[i].boot, end = w->now + BLOCKED_LIMIT;
+
+	while (w->now < end && w->node[i].fence.kept.state != FENCE_SOLO &&
+	       storage_run(w, 10 * STORAGE_US))
+		;
+	if (w->node[i].boot != boot || w->node[i].fence.kept.state != FENCE_SOLO)
+		storage_fail(w, "data%u reaches more clients, and does not go on", i + 1);
+	until_serves(w, SERVE_LIMIT, (int)i);
+}
+
+/* Gossip still passes, so both could get the votes. The tunnel of one data node is blocked, to all
+ * or to the peer and one client. A client's may be blocked too. */
+static void block_one(struct storage_world *w)
+{
+	const unsigned sick = (unsigned)storage_below(w, 2);
+
+	await_pair(w);
+	if (storage_below(w, 2)) {
+		block_node(w, sick);
+	} else {
+		block_path(w, sick, !sick);
+		block_path(w, sick, 2);
+	}
+	if (w->plan.voters > 3 && storage_below(w, 2))
+		block_node(w, 3);
+	expect_winner(w, !sick);
+}
+
+/* The loser of a vote now might be the only one whose tunnel comes back. */
+static void block_all(struct storage_world *w)
+{
+	const unsigned sick = (unsigned)storage_below(w, 2);
+
+	await_pair(w);
+	const unsigned resets = w->resets;
+	for (unsigned i = 0; i < w->plan.voters; i++)
+		block_node(w, i);
+	storage_run(w, 3 * SECOND + storage_below(w, 15 * SECOND));
+	heal(w);
+	if (storage_below(w, 2)) {
+		block_node(w, sick);
+		expect_winner(w, !sick);
+		return;
+	}
+	block_path(w, 0, 1); /* this handshake is the last */
+	storage_run(w, storage_below(w, SECOND));
+	heal(w);
+	until_paired(w);
+	if (w->resets != resets)
+		storage_fail(w, "a node resets although all tunnels were blocked alike");
+}
+
+/* No data node needs a vote for that. */
+static void block_client(struct storage_world *w)
+{
+	await_pair(w);
+	const unsigned resets = w->resets;
+	block_node(w, 2);
+	storage_run(w, 5 * SECOND);
+	if (!storage_paired(w) || w->resets != resets)
+		storage_fail(w, "a client's blocked tunnel parts the two");
+}
+
+static void block_tunnels(struct storage_world *w)
+{
+	w->prompt = true;
+	block_one(w);
+	block_all(w);
+	w->prompt = false;
+	block_client(w);
+	await_pair(w);
+}
+
 /* The link is cut, and who has just got the votes dies with them in its hand. Nobody else can have
  * them; but when it is on again it says that it never went on alone, and the other one does. */
 static void kill_winner(struct storage_world *w)
@@ -556,6 +660,8 @@ static void run_plan(const struct storage_plan *plan, struct storage_result *res
 		hang_one(w);
 	if (w->failure[0] == '\0' && plan->breaks)
 		break_one(w);
+	if (w->failure[0] == '\0' && plan->tunnel)
+		block_tunnels(w);
 	if (w->failure[0] == '\0')
 		kill_winner(w);
 	memcpy(result->failure, w->failure, sizeof(result->failure));
@@ -578,6 +684,7 @@ static void plan_of(struct storage_plan *plan, uint64_t seed)
 	plan->leases = seed % 4 == 1;
 	plan->words = seed % 3 == 1;
 	plan->hangs = seed % 5 < 2;
+	plan->tunnel = seed % 11 < 4;
 	plan->breaks = seed % 7 == 0;
 	plan->strict = seed % 4 == 0 || seed % 8 == 1;
 }

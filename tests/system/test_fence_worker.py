@@ -10,6 +10,7 @@ taken for a loss without consent: a campaign, writers frozen, the service addres
 
 import socket
 import struct
+import time
 
 import pytest
 
@@ -122,6 +123,25 @@ def test_what_is_lost_is_told_with_what_the_peer_agreed_to(start, at_once):
         assert next_facts(channel)[:2] == (0, 0)
         log.with_name("drbd.agreed").touch()
     assert next_facts(channel)[:2] == (0, 1)
+
+
+def test_only_probes_after_the_loss_of_the_link_count(start, tmp_path):
+    """The tunnel's last probes may be from before it was blocked."""
+    def publish(quarters):
+        (tmp_path / "draft").write_bytes(struct.pack("=QQ", int(time.clock_gettime(time.CLOCK_BOOTTIME) * 1000), quarters))
+        (tmp_path / "draft").rename(tmp_path / "reach")
+
+    def unreached():
+        return struct.unpack_from("=I", channel.recv(200), 28)[0]
+
+    _, channel, log = start("Connected")
+    publish(1)
+    assert unreached() == 0
+    log.with_name("drbd.lost").touch()
+    assert unreached() == 3
+    for quarters in (4, 0):
+        publish(quarters)
+        assert unreached() == quarters
 
 
 @pytest.mark.parametrize("lease, times", [

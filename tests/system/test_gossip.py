@@ -240,7 +240,7 @@ def ends(node):
     return code, out
 
 
-@pytest.mark.parametrize("size", [1, 8, 223, 1436, 1 << 16])
+@pytest.mark.parametrize("size", [1, 8, 223, 1440, 1 << 16])
 @pytest.mark.parametrize("kind", [0, SETUP, NODE, CLUSTER, 99])
 def test_nonsense_from_the_supervising_process_ends_it(kind, size):
     data = struct.pack("=IHH", MAGIC, kind, 0)[:size].ljust(size, b"\0")

@@ -295,10 +295,62 @@ static void a_node_that_loses_packets_lets_its_peer_ask_first(void **state)
 	}
 }
 
+static void misses(struct fence *f, uint64_t now, uint32_t quarters)
+{
+	struct fence_facts lost = unlinked;
+
+	lost.unreached = quarters;
+	facts(f, now, lost);
+}
+
+static bool asks_at(struct fence *f, uint64_t now)
+{
+	fence_step(f, &time_passes, now, &out);
+	return sent(2, FENCE_ASK) != NULL;
+}
+
+/* Its tunnel was blocked, and it won the vote: all sites were offline. */
+static void a_node_asks_later_the_fewer_clients_it_reaches(void **state)
+{
+	(void)state;
+	struct fence f;
+
+	pair(&f);
+	misses(&f, 1000, FENCE_UNREACHED_MOST);
+	assert_null(sent(2, FENCE_ASK));
+	misses(&f, 1500, 0);
+	assert_non_null(sent(2, FENCE_ASK));
+
+	pair(&f);
+	misses(&f, 1000, 2);
+	assert_false(asks_at(&f, 4999));
+	assert_true(asks_at(&f, 5000));
+
+	pair(&f);
+	misses(&f, 1000, FENCE_UNREACHED_ALL);
+	assert_false(asks_at(&f, 600000));
+	misses(&f, 601000, 0);
+	assert_false(asks_at(&f, 604999));
+	assert_true(asks_at(&f, 605000));
+}
+
+static void a_node_without_a_rival_asks_whatever_it_reaches(void **state)
+{
+	(void)state;
+	struct fence f;
+
+	pair(&f);
+	misses(&f, 1000, FENCE_UNREACHED_ALL);
+	fence_step(&f, &peer_gone, 1100, &out);
+	assert_non_null(sent(2, FENCE_ASK));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_that_loses_packets_lets_its_peer_ask_first),
+		cmocka_unit_test(a_node_asks_later_the_fewer_clients_it_reaches),
+		cmocka_unit_test(a_node_without_a_rival_asks_whatever_it_reaches),
 		cmocka_unit_test(a_disk_that_hangs_gives_way),
 		cmocka_unit_test(who_gives_way_lets_its_leases_run_out),
 		cmocka_unit_test(who_gives_way_has_a_moment_to_let_its_leases_go),

@@ -364,6 +364,7 @@ static const struct variable variables[] = {
 	{"network-services", OF_ANYBODY, FORM_LIST, .read = read_services},
 	{"listen6", OF_CLUSTER, FORM_LIST, .read = network_read_listen6},
 	{"health-port", OF_CLUSTER, FORM_LIST, .read = read_health},
+	{"tunnel", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "tunnel"},
 	{"tunnel-port", OF_CLUSTER, FORM_PORT, .at = AT(port)},
 	{"firewall", OF_CLUSTER, FORM_MAYBE, .at = AT(wireguard), .text = "firewall"},
 	{"firewall.endpoints", OF_CLUSTER, FORM_LIST, .read = read_endpoints},

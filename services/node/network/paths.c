@@ -1,8 +1,53 @@
 #include "services/node/network/paths.h"
 
+#include <string.h>
+
+#include "src/cluster/fence.h"
+
 bool path_is_broken(const struct path *path)
 {
 	return path->only_small >= PATH_ROUNDS || path->blocked >= PATH_BLOCKED_ROUNDS;
+}
+
+static bool is_live(const struct path *path)
+{
+	return path->silent < PATH_ROUNDS || path->alive;
+}
+
+uint32_t paths_unreached(const struct path *paths, size_t count)
+{
+	uint32_t clients = 0, missed = 0;
+
+	for (const struct path *path = paths; path < paths + count; path++) {
+		if (strcmp(path->role, "data") == 0 || !(path->full || path->alive))
+			continue;
+		clients++;
+		missed += !path->full;
+	}
+	if (missed == 0)
+		return 0;
+	if (missed == clients)
+		return FENCE_UNREACHED_ALL;
+	const uint32_t quarters = (FENCE_UNREACHED_ALL * missed + clients - 1) / clients;
+	return quarters < FENCE_UNREACHED_MOST ? quarters : FENCE_UNREACHED_MOST;
+}
+
+bool paths_miss_a_role(const struct path *paths, size_t count, const char *own_role)
+{
+	static const char *const roles[] = {"data", "php", "web"};
+
+	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++) {
+		size_t live = 0, broken = 0;
+		for (const struct path *path = paths; path < paths + count; path++) {
+			if (strcmp(path->role, roles[i]) != 0)
+				continue;
+			live += is_live(path);
+			broken += path_is_broken(path);
+		}
+		if (broken > 0 && broken == live && strcmp(roles[i], own_role) != 0)
+			return true;
+	}
+	return false;
 }
 
 static uint32_t next_lower(uint32_t mtu)
@@ -32,7 +77,7 @@ enum paths_verdict paths_judge(struct path *paths, size_t count, uint32_t *mtu)
 
 	for (struct path *path = paths; path < paths + count; path++) {
 		end_round(path);
-		live += path->silent < PATH_ROUNDS || path->alive;
+		live += is_live(path);
 		narrow += path->only_small >= PATH_ROUNDS;
 		confirmed += path->confirmed;
 		broken += path_is_broken(path);

@@ -17,6 +17,7 @@
 #define PATH_BLOCKED_ROUNDS 30 /* time for several handshakes */
 
 struct path {
+	const char *role;		      /* of the peer */
 	bool small, full;		      /* acknowledged in this round */
 	bool alive;			      /* by gossip; needed only while the peer is silent */
 	bool confirmed;			      /* a full-size packet has passed */
@@ -32,5 +33,10 @@ enum paths_verdict {
 /* Ends a round. It may lower *mtu, which is that of the packets on the card. */
 enum paths_verdict paths_judge(struct path *paths, size_t count, uint32_t *mtu);
 bool path_is_broken(const struct path *path);
+/* Before paths_judge(), on a data node: fence_facts.unreached by this round's responses. */
+uint32_t paths_unreached(const struct path *paths, size_t count);
+/* Whether the paths to all live data, php or web nodes are broken, its own role aside. A node then
+ * cannot do its part for any site. */
+bool paths_miss_a_role(const struct path *paths, size_t count, const char *own_role);
 
 #endif

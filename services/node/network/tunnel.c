@@ -11,6 +11,7 @@
 
 #include "services/node/network/feature.h"
 #include "services/node/network/paths.h"
+#include "services/node/network/reach.h"
 #include "services/node/network/wireguard.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -19,7 +20,7 @@
 
 #define ROUND_MS	1000
 #define FIRST_ROUNDS_MS 250   /* until the tunnel is ready */
-#define QUIET_ROUNDS	5     /* between two probes of a good path */
+#define QUIET_ROUNDS	5     /* between two probes of a good path, except on a data node */
 #define RESET_MS	10000 /* between two resets of a peer */
 #define UDP_OVERHEAD	28
 
@@ -33,9 +34,10 @@ struct tunnel {
 	struct wireguard wireguard;
 	struct path path[CLUSTER_NODES_MAX];
 	uint64_t reset_ms[CLUSTER_NODES_MAX];
+	uint64_t round_ms;
 	uint32_t mtu, rounds;
 	int probes, signals;
-	bool ready;
+	bool ready, degraded;
 	char alarm[256];
 };
 
@@ -107,16 +109,23 @@ static void receive_probe(struct tunnel *tunnel)
 	}
 }
 
+static bool is_data_node(const struct tunnel *tunnel)
+{
+	return strcmp(tunnel->context.self->role, "data") == 0;
+}
+
 /* WireGuard refuses the handshakes of a peer whose clock went back, and starts its own only after
  * 15 s. A peer that only gossip hears is therefore reset. */
 static void begin_round(struct tunnel *tunnel)
 {
 	tunnel->rounds++;
+	tunnel->round_ms = loop_now_ms();
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++) {
 		const struct cluster_node *peer = tunnel->wireguard.peer[i];
 		struct path *path = &tunnel->path[i];
 		const bool good = path->confirmed && !path->silent && !path->only_small;
-		path->full = good && (tunnel->rounds + i) % QUIET_ROUNDS != 0;
+		path->full =
+			good && !is_data_node(tunnel) && (tunnel->rounds + i) % QUIET_ROUNDS != 0;
 		if (path->full)
 			continue;
 		if (path->silent >= PATH_ROUNDS && path->blocked >= 2 &&
@@ -150,7 +159,7 @@ static void ask_gossip(struct tunnel *tunnel)
 	bool silence = false;
 
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++)
-		silence |= tunnel->path[i].silent > 1;
+		silence |= !tunnel->path[i].full;
 	if (run && silence)
 		client_ask(run, &(struct control_request){.verb = CONTROL_MEMBERS}, ROUND_MS,
 			   hear_member, tunnel);
@@ -173,21 +182,25 @@ static void end_round(struct tunnel *tunnel)
 {
 	char alarm[sizeof(tunnel->alarm)] = "";
 	const uint32_t mtu = tunnel->mtu;
-	const enum paths_verdict verdict =
-		paths_judge(tunnel->path, tunnel->wireguard.peer_count, &tunnel->mtu);
+	const size_t count = tunnel->wireguard.peer_count;
 
+	if (is_data_node(tunnel))
+		reach_publish(paths_unreached(tunnel->path, count), tunnel->round_ms);
+	const enum paths_verdict verdict = paths_judge(tunnel->path, count, &tunnel->mtu);
+	const bool degraded = paths_miss_a_role(tunnel->path, count, tunnel->context.self->role);
 	if (tunnel->mtu != mtu)
 		wireguard_set_mtu(&tunnel->wireguard, tunnel->mtu);
 	report_missing_card(&tunnel->context, alarm, sizeof(alarm));
-	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++)
+	for (size_t i = 0; i < count; i++)
 		if (path_is_broken(&tunnel->path[i]))
 			snprintf(alarm, sizeof(alarm),
 				 "tunnel: %s packets reach %s. Check the provider's firewall and "
 				 "MTU",
 				 tunnel->path[i].blocked ? "no" : "only small",
 				 tunnel->wireguard.peer[i]->name);
-	if (strcmp(alarm, tunnel->alarm) != 0)
-		worker_alarm(alarm, false);
+	if (strcmp(alarm, tunnel->alarm) != 0 || degraded != tunnel->degraded)
+		worker_alarm(alarm, degraded);
+	tunnel->degraded = degraded;
 	memcpy(tunnel->alarm, alarm, sizeof(alarm));
 	/* The next process does not become ready while this lasts, so the node is not ready. */
 	if (verdict == PATHS_BROKEN && tunnel->ready)
@@ -202,7 +215,7 @@ static void set_peers(struct tunnel *tunnel)
 {
 	wireguard_set_peers(&tunnel->wireguard, &tunnel->context);
 	for (size_t i = 0; i < tunnel->wireguard.peer_count; i++) {
-		tunnel->path[i] = (struct path){0};
+		tunnel->path[i] = (struct path){.role = tunnel->wireguard.peer[i]->role};
 		tunnel->reset_ms[i] = next_reset_ms();
 	}
 }

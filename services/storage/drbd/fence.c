@@ -21,6 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/node/network/reach.h"
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/fence_disk.h"
@@ -51,6 +52,7 @@ struct fencer {
 	struct fence_facts told;    /* as sent last; serial 0: never */
 	struct fence_orders orders; /* magic 0: none yet */
 	uint32_t order;		    /* carried out */
+	uint64_t lost_ms;	    /* when this process last saw the link go */
 	int tool_fd, tool_pid; /* DRBD's tool at a cut, or at putting the disk away; -1: is not */
 	bool puts_away;	       /* … the latter */
 	bool spared;	       /* that was tried, and the drain that it belongs to is not over */
@@ -195,6 +197,18 @@ static void number_questions(struct fencer *f)
 			f->client[i].serial = f->told.serial;
 }
 
+/* Only while a vote may depend on it: each lost probe would be news otherwise. */
+static uint32_t unreached(struct fencer *f, bool connected, uint64_t now_ms)
+{
+	const uint8_t state = f->orders.fence.kept.state;
+
+	if (f->told.connected && !connected)
+		f->lost_ms = now_ms;
+	if (connected || state == FENCE_BOOT || state == FENCE_SOLO)
+		return 0;
+	return reach_read(f->lost_ms, now_ms);
+}
+
 /* `again`: also if nothing is new, since somebody asks. Nothing is told before it is known. */
 static void tell_facts(struct fencer *f, bool again)
 {
@@ -209,6 +223,7 @@ static void tell_facts(struct fencer *f, bool again)
 	drbd_facts(&state, &facts);
 	facts.writers |= somebody_is_about_to_write(f);
 	facts.silent = f->silence.silent_ms >= f->timers.disk_silent;
+	facts.unreached = unreached(f, facts.connected, now / 1000);
 	if (!again && f->told.serial != 0 && same_facts(facts, &f->told))
 		return;
 	facts.serial = now > f->told.serial ? now : f->told.serial + 1;
