@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from backup_cluster import Hosting, hosting
-from process_cluster import NODES
+from process_cluster import NODES, OUTSIDE
 from supervised import BINARY, shipped_service, wait_for
 
 RUNAWAY_S = 4
@@ -21,6 +21,7 @@ class Operated(Hosting):
         self.home = self.directory / "home"
         (self.home / "bin").mkdir(parents=True)
         (self.home / "bin/supervisor").symlink_to(BINARY)
+        self.options += f"mail-relay = {OUTSIDE}:25\n"  # where nobody listens
         self.options += "operator-key = admin " + self.type("ssh-keygen -qt ed25519 -N '' -f key; cat key.pub")
         return self
 
@@ -28,7 +29,7 @@ class Operated(Hosting):
         return str(super().cluster_file()).replace("cluster = testing", "cluster = hosting")
 
     def services(self, node: Any) -> dict[str, str]:
-        more = {"data": "share-files access-log-store", "php": "apache@%{shares.htaccess} command@%{shares} turn-away runaways", "web": ""}
+        more = {"data": "share-files access-log-store %{mail}", "php": "apache@%{shares.htaccess} command@%{shares} turn-away runaways", "web": ""}
         return dict(super().services(node)) | {
             "operated": f"kind = group\nwants = operator {more[node.role]}\n",
             "runaways": shipped_service("runaways").replace("@runaways 120", f"@runaways {RUNAWAY_S}"),

@@ -44,7 +44,7 @@ def test_the_commands_of_the_page_clean_a_hacked_site(tmp_path: pathlib.Path) ->
     (tmp_path / "hosting.conf").write_text(f"cluster = hosting\nsite = {SITE}\n{admin}{machines}")
     with cloud.open(), peers.running(peers.rest_server(tmp_path / "rest", f"{OPERATOR}:8000")):
         hosting = create(cloud)
-        Runbook(tmp_path, lambda commands: shell(cloud, commands), lambda path: get(WEB, path, site=SITE)).follow()
+        Runbook(tmp_path, lambda commands: shell(cloud, commands), lambda path: get(WEB, path, site=SITE), OPERATOR).follow()
 
         def php(code: str) -> str:
             return str(hosting.do("run", SITE, "--", "php", "-r", code).stdout)
