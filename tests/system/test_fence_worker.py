@@ -154,3 +154,22 @@ def test_drbd_is_told_the_times_that_follow_from_the_lease(start, lease, times):
     order(channel, CONNECT, 1)
     assert facts_with(channel, 1) == (1, 0)
     assert times in log.with_name("drbd.asked").read_text()
+
+
+@pytest.mark.parametrize("worker", ["fence", "disk-verify /none 1"])
+def test_the_workers_of_a_pair_are_ready_on_an_only_data_node(tmp_path, worker):
+    """They were restarted for ever, so the node was never ready or locked down."""
+    place = DrbdPlace(tmp_path, "data1")
+    file = tmp_path / "cluster.conf"
+    file.write_text(file.read_text().partition("[node data2]")[0])
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notices, pytest.MonkeyPatch.context() as patch:
+        notices.bind(str(tmp_path / "notify"))
+        notices.settimeout(DEADLINE_S)
+        patch.setenv("NOTIFY_SOCKET", notices.getsockname())
+        process = place.start("", worker)
+        try:
+            while b"READY=1" not in notices.recv(4096):
+                pass
+        finally:
+            process.terminate()
+    assert process.wait(DEADLINE_S) == 0

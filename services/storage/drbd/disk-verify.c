@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/storage/drbd/drbd.h"
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/metadata.h"
 #include "services/storage/drbd/verify_disk.h"
@@ -323,10 +324,8 @@ int disk_verify_worker(int argc, char **argv)
 		return 2;
 	}
 	worker_load_only(&v.context, NULL);
-	if (!v.context.peer || access("/proc/drbd", F_OK) < 0) {
-		log_info("there is no second disk: nothing to compare");
-		return 69;
-	}
+	if (!v.context.peer || access("/proc/drbd", F_OK) < 0)
+		return drbd_idle("there is no second disk: nothing to compare");
 	v.disk = -1;
 	v.pause_ms = IDLE_MS;
 	v.settled_s = uptime_s() + MIN(v.interval_s, SETTLE_S);

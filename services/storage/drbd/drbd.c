@@ -35,6 +35,15 @@ static void pause_ms(long ms)
 	nanosleep(&time, NULL);
 }
 
+int drbd_idle(const char *why)
+{
+	struct pollfd stop = {.fd = worker_stop_signals(), .events = POLLIN};
+
+	worker_status("%s", why);
+	worker_ready();
+	return stop.fd < 0 || poll(&stop, 1, -1) < 0;
+}
+
 /* The kernel gets a path without arguments: a link whose name tells the front door what it is. */
 static int install_helper(void)
 {

@@ -49,6 +49,10 @@ int drbd_ask(char *const argv[], char *text, size_t text_bytes);
 /* Runs a tool; -1 if it failed, with a message that says `what` for. */
 int drbd_run(const char *what, char *const argv[]);
 
+/* For a worker with `restart = always` on a cluster's only data node: is ready until it is stopped,
+ * and returns its exit code. */
+int drbd_idle(const char *why);
+
 /* disk.c. Makes metadata on a blank disk and refuses one that holds something else; attaches it.
  * -1 with a message printed. */
 int drbd_prepare_disk(char *disk);

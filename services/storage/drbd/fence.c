@@ -561,10 +561,8 @@ int fence_worker(int argc, char **argv)
 		return 2;
 	}
 	worker_load_only(&f.context, NULL);
-	if (!f.context.peer) {
-		log_info("there is no other data node: nothing to decide");
-		return 69;
-	}
+	if (!f.context.peer)
+		return drbd_idle("there is no other data node: nothing to decide");
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		f.client[i].fd = -1;
 	f.tool_fd = -1;
