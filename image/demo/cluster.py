@@ -36,7 +36,7 @@ HOST_ADDRESS = f"{NETWORK}.254/24"
 FAILBACK = os.environ.get("DEMO_FAILBACK")
 PLAIN_FAILBACK = "5s"  # back home soon: people play with this
 HOLD = os.environ.get("DEMO_HOLD")  # how long a service may be away before its address moves
-PROGRAMS = os.environ.get("DEMO_PROGRAMS")  # what the pages of the last share may run
+LAST_SITE = os.environ.get("DEMO_LAST_SITE", "")  # more lines for its section
 PHP_PROGRAM = os.environ.get("DEMO_PHP_PROGRAM")  # a file for the php image's /usr/lib, where a site's commands may run it
 STRICT_READS = os.environ.get("DEMO_STRICT_READS") == "yes"
 OPTIONS = os.environ.get("DEMO_OPTIONS", "")  # more lines for the top of cluster.conf
@@ -71,7 +71,7 @@ def shares(site):
     if bad or not names:
         raise DemoError(f"--site {site}: expected directories named as hosts (a.example), "
                         f"found {', '.join(bad) or 'none'}")
-    lines = [()] * (len(names) - 1) + [(f"programs = {PROGRAMS}",) if PROGRAMS else ()]
+    lines = [()] * (len(names) - 1) + [tuple(LAST_SITE.splitlines())]
     return [Share(name, os.path.join(site, name), more) for name, more in zip(names, lines)]
 
 

@@ -40,7 +40,8 @@ renewals = []  # the tests after which a cluster was replaced
 def cluster():
     directory = os.path.join(nodes.BUILD, "vm-test")
     made = nodes.Cluster(directory)
-    made.environment = {**nodes.SHIPPED_TIMERS, "DEMO_PROGRAMS": "/usr/sbin/mke2fs"}  # of b.example: test_3_sandbox.py
+    # a.example can rest, and b.example cannot. Its program is for test_3_sandbox.py.
+    made.environment = {**nodes.SHIPPED_TIMERS, "DEMO_LAST_SITE": "idle-stop = never\nprograms = /usr/sbin/mke2fs"}
     made.reset()
     os.makedirs(directory, exist_ok=True)
     made.make_site()

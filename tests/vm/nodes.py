@@ -179,7 +179,8 @@ class Cluster:
         """(device, type, options). A site is mounted when it is first used."""
         if node.startswith("php"):
             self.fcgi(node, "who.php", share)
-            return self.mounts(node)[f"/srv/{share}"]
+        if found := self.mounts(node).get(f"/srv/{share}"):
+            return found
         path = f"/srv/.at-{HOME[SHARES[share][1]].partition('@')[2]}/{share}"
         with contextlib.suppress(agent.Refused):  # the site's files are closed to root
             self.read(node, f"{path}/still.txt")

@@ -29,7 +29,8 @@ def test_each_share_is_mounted_with_the_recipes_options(cluster, node, share):
     device, kind, options = cluster.mount(node, share)
     assert (device, kind) == (f"{address}:/{share}", "nfs4")
     assert NFS_OPTIONS | {f"addr={address}"} <= set(options)
-    assert ("fsc" in options) == ("hard" in options) == node.startswith("php")
+    assert ("fsc" in options) == node.startswith("php")
+    assert ("soft" in options) == (node.startswith("web") and share == "a.example")  # which can rest
 
 
 def hex_address(text):

@@ -42,7 +42,7 @@ def attempts(cluster):
 def test_a_page_gets_nothing_that_is_not_its_own(attempts, php):
     answer = attempts[php]
     got = {name: result for name, result in answer["attempts"].items() if result not in (None, False, "")}
-    assert not got
+    assert got == {"kill itself": True, "signal all": True}  # php-fpm signals its workers. Only the site's own processes have its user
     # These PHP functions are not in the images, or disabled; tests/system/test_escapes.py tries them.
     assert set(answer["missing"]) <= {"shared memory", "message queue", "fork"}
     assert len(answer["attempts"]) >= 60

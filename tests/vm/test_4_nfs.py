@@ -85,10 +85,10 @@ def test_a_lock_is_kept_when_the_server_is_killed(cluster, measured):
 
 def test_locks_are_kept_when_the_address_moves_and_moves_back(cluster, measured):
     for node in (OTHER, SERVER):
-        def pages_say_so(node=node):
-            """Or, after a slow move, at first that the site is back in a moment."""
-            wait_for(f"pages say that {node} serves", lambda: f'"data":"{node}"' in cluster.get("/?json")[1])
-        answers = keep_through(cluster, lambda node=node: move(cluster, node, pages_say_so))
+        def page_is_counted(node=node):
+            """After a slow move it says at first that the site is back in a moment."""
+            wait_for(f"a page while {node} serves", lambda: cluster.get("/?json")[0] == 200)
+        answers = keep_through(cluster, lambda node=node: move(cluster, node, page_is_counted))
         assert_kept(*answers)
         measured(f"{LEASE} moved to {node}: longest, s", gaps(answers[0], answers[2]))
 
@@ -144,7 +144,7 @@ def test_a_lock_is_kept_through_a_power_cut_of_the_server(cluster, measured):
         wait_for(f"{OTHER} serves {LEASE}", lambda: serves(cluster, OTHER))
     answers = keep_through(cluster, cut)
     assert_kept(*answers)
-    wait_for(f"pages say that {OTHER} serves", lambda: cluster.page()["data"] == OTHER)
+    wait_for(f"a page while {OTHER} serves", lambda: cluster.get("/?json")[0] == 200)
     measured(f"{SERVER} power cut: longest, s", gaps(answers[0], answers[2]))
     cluster.demo("start", SERVER)
     at_home(cluster)
