@@ -66,8 +66,7 @@ def run(transport: Transport, command: Command, name: str | None) -> str:
     confirm(command, "What cannot be repaired is removed, or moved to /data/lost+found.")
     for node in others:
         say(f"draining {node.name}")
-        # A drain refuses if nobody can take over, but then the sites are offline anyway.
-        transport.call(node, ["drain", *["--force"] * (service(transport, checker, "ocfs2")["state"] != "ready")])
+        transport.call(node, ["drain", "--force"])  # the other node need not be ready: the sites go offline anyway
     check(transport, checker)
     waiting.retry(transport, lambda: waiting.require_ready(transport, checker, [checker.name]))
     for node in others:
