@@ -189,6 +189,8 @@ def test_a_filesystem_with_an_error_in_it_is_written_to_by_the_other_machine_unt
     """The steps are those of docs/troubleshoot/recovery.md, "Repair the filesystem"."""
     many = {f"many/a-file-with-a-long-name-{number}": b"" for number in range(150)}
     cluster.wait_home()  # data1 stops first: what data2 has made would be only in data2's journal on data1's disk
+    for node in of_role("data"):  # an allocator is empty until its node needs it
+        cluster.send(node, "a.example", {f"{node}/{name}": content for name, content in many.items()})
     for node in of_role("data"):
         cluster.demo("stop", node)
     spoil_allocators(cluster)

@@ -94,15 +94,15 @@ def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
     def ask(number):
         begin = time.monotonic()
         begun.add(str(begin))
-        status, _ = cluster.get(f"/who.php?run={begin}&ms=15000", timeout=100)
+        status, _ = cluster.get(f"/who.php?run={begin}&ms=20000", timeout=100)
         ends[str(begin)] = (status, time.monotonic() - begin)
         if status != 200:
             ends[number] = cluster.get("/who.php", timeout=100)
     threads = [threading.Thread(target=ask, args=(number,)) for number in range(4)]
     for thread in threads:
         thread.start()
-    wait_for("php2 is at work", lambda: any(
-        node == "php2" and run in begun for node, run in map(str.split, cluster.page("/who.php?runs")["runs"])))
+    wait_for("php2 is at work", lambda: len(threads) == sum(
+        run in begun for _, run in map(str.split, cluster.page("/who.php?runs")["runs"])))
     killed = time.monotonic()
     cluster.demo("kill", "php2")
     for thread in threads:
