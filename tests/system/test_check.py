@@ -103,6 +103,13 @@ def test_the_built_in_profiles_are_fine_on_every_node(directory):
         assert (result.returncode, result.stderr) == (0, "")
 
 
+def test_a_cluster_needs_no_web_node(directory):
+    path = directory / "cluster.conf"
+    path.write_text(re.sub(r"\[(node web.|address web)\][^[]*| php2 web1", "", path.read_text()))
+    result = check(directory, "--profile=data", "--node=data1")
+    assert (result.returncode, result.stderr) == (0, "")
+
+
 def test_it_says_that_two_sites_have_one_user(directory):
     path = directory / "cluster.conf"
     path.write_text(path.read_text().replace("user = 1002", "user = 1001"))

@@ -1,6 +1,18 @@
 #include "services/php/access-log/feature.h"
 
 #include "src/cli/verbs.h"
+#include "src/clusterfile/variables.h"
+
+/* The store admits only web nodes, and a cluster need not have one. */
+static bool read_store(struct expansion *e)
+{
+	return !cluster_has_role(e->cluster, "web") || variable_add(e, e->name);
+}
+
+static const struct variable variables[] = {
+	{"access-log-store", OF_CLUSTER, FORM_LIST, .read = read_store},
+	{0},
+};
 
 static const struct verb verbs[] = {
 	{"access-log", cmd_access_log, "SITE [--since=TIME] [--grep=PATTERN]",
@@ -16,4 +28,8 @@ static const struct worker workers[] = {
 	{0},
 };
 
-const struct feature access_log_feature = {.verbs = verbs, .workers = workers};
+const struct feature access_log_feature = {
+	.variables = variables,
+	.verbs = verbs,
+	.workers = workers,
+};

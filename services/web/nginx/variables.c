@@ -312,7 +312,6 @@ static bool read_blocking_sites(struct expansion *e)
 const struct variable nginx_variables[] = {
 	{"nginx", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"access-logs", OF_CLUSTER, FORM_LIST, .read = read_service},
-	{"access-log-store", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"share-owners", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{"direct", OF_CLUSTER, FORM_LIST, .read = read_switch},
 	{"direct.balancer", OF_CLUSTER, FORM_LIST, .read = read_direct_balancer},
