@@ -1,4 +1,5 @@
-"""Orders with a real authority (pebble) while DNS fails, and what the service `certificates` gives the program that talks to it."""
+"""Orders with a real authority (pebble) in a cluster that cannot check names, as it has no `nameserver`; and what the service
+`certificates` gives the program that talks to the authority."""
 
 import http.client
 import json
@@ -62,7 +63,7 @@ def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path
         change_cluster(s, top=lines, a="names = gone.example forbidden.example shop.example")
         assert s.ctl("reload").returncode == 0
         await_names(s, "a.example", "shop.example")
-        await_alarm(s, "a.example: the authority gave no certificate for forbidden.example, gone.example, the log")
+        await_alarm(s, "a.example: the authority gave no certificate for gone.example, forbidden.example, the log")
 
         path = pathlib.Path(s.config, "cluster.conf")
         path.write_text(path.read_text("utf-8").replace("gone.example forbidden.example ", ""), "utf-8")
@@ -72,7 +73,7 @@ def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path
         assert public_key(s) == good
 
         # The fault lasts: the other names must not expire with it.
-        plant(s, tmp_path / "urgent", 5, "a.example", "www.a.example", "shop.example")
+        plant(s, tmp_path / "last", 0.5, "a.example", "www.a.example", "shop.example")
         await_names(s, "a.example", "shop.example")
 
         # An operator replaces a key that has leaked.
@@ -101,7 +102,13 @@ def test_a_change_of_one_site_repeats_no_refused_order_of_another(tmp_path):
         await_alarm(s, "a.example: the authority gave no certificate")
         change_cluster(s, b="names = shop.example")
         assert s.ctl("reload").returncode == 0
-        wait_for("the second site's next order", lambda: orders("b.example") == 2)
+        wait_for("the second site's certificate", lambda: "b.example: visitors see /srv/.certificates/acme" in whole_log(s, "certificates"), 240)
+        await_alarm(s, "b.example: the authority gave no certificate for b.example")
+        before = orders("b.example")
+        assert orders("a.example") == 1
+        assert s.ctl("restart", "certificates").returncode == 0
+        assert certificate(s, "renew", "b.example").returncode == 0
+        wait_for("the order that was asked for", lambda: orders("b.example") > before)
         assert orders("a.example") == 1
 
 
@@ -116,7 +123,7 @@ def test_an_account_is_bound_to_an_external_one(tmp_path):
         dns("clear-a", "www.a.example")
         change_cluster(s, top=lines)
         assert s.ctl("reload").returncode == 0
-        await_alarm(s, "a.example: the authority gave no certificate")
+        await_alarm(s, "certificates: the authority does not respond or refuses the account")
         wait_for("the reason", lambda: "found no acme-eab in node.conf" in whole_log(s, "certificates"))
         with open(pathlib.Path(s.config, "node.conf"), "a", encoding="ascii") as file:
             file.write(f"acme-eab = kid-1:{BINDING_KEY}=\n")

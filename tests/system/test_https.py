@@ -127,7 +127,7 @@ def authority(s, directory, files, **config):
     (directory / "pebble.json").write_text(json.dumps({"pebble": settings}), encoding="utf-8")
     run = ["nsenter", "--net", f"--target={s.main_pid()}", "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"]
     names_ = ["pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "",
-              "-dns01", "127.0.0.1:8053", "-management", "127.0.0.1:8055"]
+              "-dns01", "127.0.0.1:8053,127.0.0.1:53", "-management", "127.0.0.1:8055"]
     with open(directory / "pebble.log", "wb") as log, contextlib.ExitStack() as stack:
         for command in (names_, ["pebble", "-config", str(directory / "pebble.json"), "-dnsserver", "127.0.0.1:8053"]):
             process = stack.enter_context(subprocess.Popen([*run, *command], stdout=log, stderr=log))
@@ -268,6 +268,7 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
             listed = json.loads(certificate(s, "--json").stdout)
             return {row["site"]: row["kind"] for row in listed}
         wait_for("it to be shown", lambda: kind() == {"a.example": "own", "b.example": "self-signed"})
+        wait_for("its next step", lambda: "next: put a new certificate" in certificate(s, "show", "a.example").stdout)
         row, = json.loads(certificate(s, "show", "a.example", "--json").stdout)
         assert [(host["name"], host["covered"]) for host in row["hosts"]] == [("a.example", True), ("www.a.example", False)]
         assert (row["next"]["step"], row["next"]["at"]) == ("replace", row["expires"])

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,7 +11,9 @@
 
 #include "services/web/certificates/order.h"
 #include "src/base/log.h"
+#include "src/base/random.h"
 #include "src/base/replace.h"
+#include "src/base/small_file.h"
 #include "src/syntax/lines.h"
 
 #define BASE64URL ALPHANUMERIC "_-"
@@ -43,6 +46,20 @@ static bool publish(struct challenge *challenge, const char *token, const char *
 	return false;
 }
 
+void challenge_keep_token(const char *store, const char *name, char token[CHALLENGE_TOKEN_BYTES])
+{
+	struct challenge file = {.store = store};
+	uint8_t bytes[CHALLENGE_TOKEN_BYTES / 2];
+
+	snprintf(file.path, sizeof(file.path), "%s/" CHALLENGE_FOLDER "/%s", store, name);
+	if (small_file_read(AT_FDCWD, file.path, token, CHALLENGE_TOKEN_BYTES) ==
+	    CHALLENGE_TOKEN_BYTES - 1)
+		return;
+	if (!random_at_once(bytes, sizeof(bytes)))
+		fatal("make a token");
+	publish(&file, name, sodium_bin2hex(token, CHALLENGE_TOKEN_BYTES, bytes, sizeof(bytes)));
+}
+
 bool challenge_handle(struct challenge *challenge, struct challenge_request *request)
 {
 	const size_t last = CHALLENGE_TEXT_BYTES - 1;
@@ -50,8 +67,10 @@ bool challenge_handle(struct challenge *challenge, struct challenge_request *req
 	request->method[last] = request->host[last] = request->token[last] =
 		request->response[last] = '\0';
 	challenge_withdraw(challenge);
-	if (strcmp(request->method, "done") == 0)
+	if (strcmp(request->method, "done") == 0) {
 		challenge->host[0] = '\0';
+		challenge->passed++;
+	}
 	if (strcmp(request->method, "begin") != 0)
 		return true;
 	/* RFC 8555. The authority chooses no file, and puts no page of its own on all sites. */

@@ -10,9 +10,10 @@
 
 #include "services/web/certificates/pair.h"
 
-#define CHALLENGE_FOLDER     "challenge"
-#define CHALLENGE_SOCKET     3 /* the hook's end, SOCK_SEQPACKET */
-#define CHALLENGE_TEXT_BYTES 256
+#define CHALLENGE_FOLDER      "challenge"
+#define CHALLENGE_SOCKET      3 /* the hook's end, SOCK_SEQPACKET */
+#define CHALLENGE_TEXT_BYTES  256
+#define CHALLENGE_TOKEN_BYTES 33
 
 /* The hook's arguments. Not trusted. */
 struct challenge_request {
@@ -26,6 +27,7 @@ struct challenge {
 	const char *store;
 	char path[PAIR_PATH_BYTES];	 /* of the response; "": none is published */
 	char host[CHALLENGE_TEXT_BYTES]; /* whose challenge was begun and not passed; or "" */
+	size_t passed;
 };
 
 /* False: the request is refused. */
@@ -34,5 +36,8 @@ bool challenge_handle(struct challenge *challenge, struct challenge_request *req
 void challenge_withdraw(struct challenge *challenge);
 /* Handles one request of the hook and replies. False: the other end is closed. */
 bool challenge_serve(struct challenge *challenge, int hook);
+
+/* Reads the random text that the web nodes serve under that name. The first call publishes it. */
+void challenge_keep_token(const char *store, const char *name, char token[CHALLENGE_TOKEN_BYTES]);
 
 #endif

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "services/web/certificates/feature.h"
-#include "services/web/certificates/pair.h"
+#include "services/web/certificates/state.h"
 #include "services/web/lighttpd/site.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
@@ -63,103 +63,126 @@ static enum pair_kind shown(const struct target *place, const char *site)
 	return kind;
 }
 
-/* `leads` is here, elsewhere or unknown. */
-static void put_hosts(bool *first, const struct words *names, const struct pair *trusted)
+static const char *const leads_words[LEADS_COUNT] = {"unknown", "here", "elsewhere"};
+
+/* A site as the command shows it. */
+struct row {
+	const struct site_state *site;
+	const char *kind;
+	struct pair pair;
+	bool trusted; /* by browsers, as far as is known here */
+	char from[16], until[16];
+	struct outlook next;
+};
+
+static void read_row(struct arena *arena, const struct target *place, const struct site_state *site,
+		     struct row *row)
 {
+	static const struct outlook unknown = {"none", 0, "the service has not seen the site yet",
+					       ""};
+	const enum pair_kind kind = shown(place, site->share->name);
+	char path[PAIR_PATH_BYTES];
+
+	*row = (struct row){.site = site,
+			    .kind = kind < PAIR_KINDS ? pair_kinds[kind] : "none",
+			    .next = site->outlook.step[0] ? site->outlook : unknown};
+	snprintf(path, sizeof(path), "%s/%s.pem", place->store, site->share->name);
+	if (kind == PAIR_KINDS || !pair_read_certificate(arena, path, &row->pair))
+		return;
+	pair_day(row->pair.from, row->from);
+	pair_day(row->pair.until, row->until);
+	row->trusted = kind < PAIR_SELF_SIGNED && row->pair.until > time(NULL);
+}
+
+static bool is_covered(const struct row *row, const struct host *host)
+{
+	return row->trusted && pair_covers(&row->pair, host->name);
+}
+
+static void put_row(bool *first, const struct row *row)
+{
+	const struct renewal *renewal = &row->site->renewal;
+
+	json_open(first, NULL, '{');
+	json_string(first, "site", row->site->share->name);
+	json_string(first, "kind", row->kind);
+	json_string(first, "from", row->from);
+	json_string(first, "until", row->until);
+	json_string(first, "issuer", row->pair.issuer);
+	json_open(first, "names", '[');
+	for (size_t i = 0; i < row->pair.names.count; i++)
+		json_string(first, NULL, row->pair.names.word[i]);
+	json_close(first, ']');
+	json_number(first, "expires", row->pair.until);
 	json_open(first, "hosts", '[');
-	for (size_t i = 0; i < names->count; i++) {
+	for (const struct host *host = renewal->host; host < renewal->host + renewal->host_count;
+	     host++) {
 		json_open(first, NULL, '{');
-		json_string(first, "name", names->word[i]);
-		json_bool(first, "covered", trusted && pair_covers(trusted, names->word[i]));
-		json_string(first, "leads", "unknown");
-		json_string(first, "reason", "not checked yet");
+		json_string(first, "name", host->name);
+		json_bool(first, "implied", host->implied);
+		json_bool(first, "covered", is_covered(row, host));
+		json_string(first, "leads", leads_words[host->reach.leads]);
+		json_string(first, "reason", host->reach.reason);
 		json_close(first, '}');
 	}
 	json_close(first, ']');
-}
-
-/* `step` is none, replace, renew, order, retry or wait-for-dns. `at` is 0 if it has no time. */
-static void put_next(bool *first, const struct target *place, enum pair_kind kind,
-		     const struct pair *pair)
-{
-	const char *step = "order", *text = "order a certificate";
-	time_t at = 0;
-
-	if (kind == PAIR_OWN) {
-		step = "replace";
-		text = "put a new certificate before this one ends";
-		at = pair->until;
-	} else if (!acme_settings(place->cluster)->directory[0]) {
-		step = "none";
-		text = "set `acme`, or put a certificate";
-	} else if (kind == PAIR_ACME) {
-		step = "renew";
-		text = "renew the certificate";
-		at = pair->until - (pair->until - pair->from) / 3;
-	}
 	json_open(first, "next", '{');
-	json_string(first, "step", step);
-	json_number(first, "at", at);
-	json_string(first, "text", text);
-	json_string(first, "problem", "");
+	json_string(first, "step", row->next.step);
+	json_number(first, "at", row->next.at);
+	json_string(first, "text", row->next.text);
+	json_string(first, "problem", row->next.problem);
+	json_close(first, '}');
 	json_close(first, '}');
 }
 
-static void list_site(const struct target *place, const struct cluster_share *share, bool json,
-		      bool *first)
+static void print_details(const struct row *row)
 {
-	char path[PAIR_PATH_BYTES], why[PAIR_WHY_BYTES], from[16] = "", until[16] = "";
-	const char *site = share->name;
-	const enum pair_kind kind = shown(place, site);
-	struct arena arena = {0};
-	struct words names = {0};
-	struct pair pair = {0};
+	const struct renewal *renewal = &row->site->renewal;
+	char at[32] = "";
+	struct tm tm;
 
-	if (!site_names(&arena, share, &names))
-		fatal("%s", site);
-	snprintf(path, sizeof(path), "%s/%s.pem", place->store, site);
-	if (kind < PAIR_KINDS && pair_read(&arena, path, &pair, why)) {
-		pair_day(pair.from, from);
-		pair_day(pair.until, until);
-	}
-	const char *name = kind < PAIR_KINDS ? pair_kinds[kind] : "none";
-	if (json) {
-		json_open(first, NULL, '{');
-		json_string(first, "site", site);
-		json_string(first, "kind", name);
-		json_string(first, "from", from);
-		json_string(first, "until", until);
-		json_string(first, "issuer", pair.issuer);
-		json_open(first, "names", '[');
-		for (size_t i = 0; i < pair.names.count; i++)
-			json_string(first, NULL, pair.names.word[i]);
-		json_close(first, ']');
-		json_number(first, "expires", pair.until);
-		put_hosts(first, &names,
-			  kind < PAIR_SELF_SIGNED && pair.until > time(NULL) ? &pair : NULL);
-		put_next(first, place, kind, &pair);
-		json_close(first, '}');
-	} else {
-		printf("%-32s %-12s %-11s %-11s %s\n", site, name, from, until, pair.issuer);
-	}
-	arena_free(&arena);
+	printf("\n%-32s %-12s %s\n", "HOST NAME", "COVERED", "LEADS");
+	for (const struct host *host = renewal->host; host < renewal->host + renewal->host_count;
+	     host++)
+		printf("%-32s %-12s %s: %s\n", host->name, is_covered(row, host) ? "yes" : "no",
+		       leads_words[host->reach.leads], host->reach.reason);
+	if (row->next.at)
+		strftime(at, sizeof(at), " (%Y-%m-%d %H:%M UTC)", gmtime_r(&row->next.at, &tm));
+	printf("\nnext: %s%s\n", row->next.text, at);
+	if (row->next.problem[0])
+		printf("problem: %s\n", row->next.problem);
 }
 
 /* `only` NULL: all sites. */
 static int list(const struct target *place, const struct cluster_share *only, bool json)
 {
+	struct state state = {.store = place->store};
 	bool first = true;
 
+	state_take(&state, place->cluster);
 	if (json)
 		json_open(&first, NULL, '[');
 	else
 		printf("%-32s %-12s %-11s %-11s %s\n", "SITE", "CERTIFICATE", "SINCE", "UNTIL",
 		       "BY");
-	for (size_t i = 0; i < place->cluster->share_count; i++)
-		if (!only || only == &place->cluster->share[i])
-			list_site(place, &place->cluster->share[i], json, &first);
+	for (size_t i = 0; i < place->cluster->share_count; i++) {
+		struct arena arena = {0};
+		struct row row;
+		if (only && only != state.site[i].share)
+			continue;
+		read_row(&arena, place, &state.site[i], &row);
+		if (json)
+			put_row(&first, &row);
+		else
+			printf("%-32s %-12s %-11s %-11s %s\n", row.site->share->name, row.kind,
+			       row.from, row.until, row.pair.issuer);
+		if (only && !json)
+			print_details(&row);
+		arena_free(&arena);
+	}
 	if (json)
 		json_close(&first, ']');
+	state_free(&state);
 	return EXIT_FINE;
 }
 
@@ -271,11 +294,36 @@ static int remove_own(const struct target *place, const struct cluster_share *sh
 	return EXIT_NO;
 }
 
+/* Says so if the site uses a wildcard of its interim certificate: no order can have that. */
+static bool needs_wildcard(const struct target *place, const struct cluster_share *share)
+{
+	char path[PAIR_PATH_BYTES];
+	struct arena arena = {0};
+	struct words names = {0};
+	struct pair pair;
+	bool needs = false;
+
+	pair_path(path, place->store, share->name, PAIR_ACME);
+	if (site_names(&arena, share, &names) && pair_read_certificate(&arena, path, &pair))
+		for (size_t i = 0; !needs && i < names.count; i++) {
+			needs = !renewal_can_order(names.word[i]) &&
+				pair_covers(&pair, names.word[i]);
+			if (needs)
+				log_warnx("%s would lose %s: put a new certificate, or remove that "
+					  "name",
+					  share->name, names.word[i]);
+		}
+	arena_free(&arena);
+	return needs;
+}
+
 /* After a key has leaked: both kinds that the service gets itself come with a new key. */
 static int renew(const struct target *place, const struct cluster_share *share)
 {
 	char path[PAIR_PATH_BYTES];
 
+	if (shown(place, share->name) == PAIR_ACME && needs_wildcard(place, share))
+		return EXIT_NO;
 	pair_renewal_path(path, place->store, share->name);
 	if (acme_settings(place->cluster)->directory[0] && pair_write(path, "", 0, 0) < 0)
 		return EXIT_NO;

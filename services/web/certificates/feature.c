@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "services/web/certificates/order.h"
+#include "services/web/certificates/renewal.h"
+#include "services/web/lighttpd/site.h"
 #include "services/node/names/feature.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
@@ -84,6 +86,20 @@ static const struct key node_keys[] = {
 };
 #undef AT
 
+static void warn_of_names(const struct cluster_share *site, struct config_report *warnings)
+{
+	char what[sizeof("site ") + NAME_BYTES];
+	struct arena arena = {0};
+	struct words names = {0};
+
+	snprintf(what, sizeof(what), "site %s", site->name);
+	if (site_names(&arena, site, &names) && names.count > RENEWAL_NAMES_MAX)
+		config_report_add(warnings, what, 0,
+				  "it has %zu host names, and the authority's certificate holds %d",
+				  names.count, RENEWAL_NAMES_MAX);
+	arena_free(&arena);
+}
+
 static void warn(const struct cluster *cluster, struct config_report *warnings)
 {
 	const char *directory = acme_settings(cluster)->directory;
@@ -94,6 +110,8 @@ static void warn(const struct cluster *cluster, struct config_report *warnings)
 		config_report_add(warnings, "acme", 0,
 				  "the data nodes ask for certificates there, and know no names "
 				  "without a nameserver");
+	for (size_t i = 0; directory[0] && i < cluster->share_count; i++)
+		warn_of_names(&cluster->share[i], warnings);
 }
 
 static bool read_acme(struct expansion *e)

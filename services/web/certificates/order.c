@@ -1,7 +1,5 @@
 #include "services/web/certificates/order.h"
 
-#include <arpa/inet.h>
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,24 +10,31 @@
 
 #include "services/web/certificates/pair.h"
 #include "services/web/certificates/uacme.h"
+#include "src/base/crc32.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/site/served.h"
-#include "src/syntax/lines.h"
 
-#define REQUEST UACME_WORK "/site.csr"
-#define ISSUED	UACME_WORK "/site-cert.pem" /* uacme names it after the request */
+#define REQUEST	  UACME_WORK "/site.csr"
+#define ISSUED	  UACME_WORK "/site-cert.pem" /* uacme names it after the request */
+#define ADVICE	  ORDER_PLACE "/advice"
+#define VERBOSE	  "-vvv" /* see response.h */
+#define ORDER_MS  (5 * 60 * 1000ULL)
+#define ADVICE_MS (60 * 1000ULL)
 
-bool order_names(struct arena *arena, const struct words *names, struct words *out)
+static bool run(const struct order *order, const char *const argument[],
+		struct uacme_result *result)
 {
-	struct in_addr address;
+	const bool good = uacme_run(order, argument, ORDER_MS, result);
 
-	*out = (struct words){0};
-	for (size_t i = 0; i < names->count; i++)
-		if (names->word[i][0] != '*' && inet_pton(AF_INET, names->word[i], &address) != 1 &&
-		    !words_add(arena, out, names->word[i]))
-			return false;
-	return true;
+	if (!good)
+		fputs(result->response.text, stderr);
+	return good;
+}
+
+static bool is_busy(const struct uacme_result *result)
+{
+	return result->response.status == 429 || result->response.status == 503;
 }
 
 /* STORE/account/private/key.pem, which the first order makes. NULL: the log says why. */
@@ -57,13 +62,15 @@ static const char *account_key(struct arena *arena, const char *store)
  * account. */
 static bool have_account(const struct order *order, struct uacme_result *result)
 {
-	const char *const update[] = {"update", order->contact, NULL};
-	const char *const bound[] = {"-e", order->binding, "new", order->contact, NULL};
+	const char *const update[] = {VERBOSE, "update", order->contact, NULL};
+	const char *const bound[] = {"-e", order->binding, VERBOSE, "new", order->contact, NULL};
 
-	if (uacme_run(order, update, result) ||
-	    uacme_run(order, order->binding ? bound : bound + 2, result))
+	if (run(order, update, result))
 		return true;
-	if (strstr(result->output, "requires external credentials"))
+	if (!result->abandoned && !is_busy(result) &&
+	    run(order, order->binding ? bound : bound + 2, result))
+		return true;
+	if (strstr(result->response.text, "requires external credentials"))
 		log_warnx("found no acme-eab in node.conf, expected KEYID:KEY as the authority has "
 			  "given them");
 	return false;
@@ -94,57 +101,77 @@ static bool collect(struct arena *arena, const char *key, const struct words *na
 	return false;
 }
 
-static bool mentions(const char *text, const char *host)
+static struct refusal refusal_of(const struct uacme_result *result, const struct words *names)
 {
-	for (const char *at = text; (at = strcasestr(at, host)); at++) {
-		const char *end = at + strlen(host);
-		if ((at == text || !strchr(ALPHANUMERIC "-./", at[-1])) && *end != '-' &&
-		    !isalnum((unsigned char)end[*end == '.']))
-			return true;
-	}
-	return false;
-}
-
-const char *order_rejected_name(const char *messages, const struct words *names)
-{
-	if (!strstr(messages, "error:rejectedIdentifier") && !strstr(messages, "error:caa"))
-		return NULL;
-	for (size_t i = 0; i < names->count; i++)
-		if (mentions(messages, names->word[i]))
-			return names->word[i];
-	return NULL;
-}
-
-static const char *refused_name(const struct uacme_result *result, const struct words *names)
-{
+	if (!result->host[0] || is_busy(result))
+		return response_refusal(&result->response, names, time(NULL));
 	for (size_t i = 0; i < names->count; i++)
 		if (strcasecmp(result->host, names->word[i]) == 0)
-			return names->word[i];
-	return order_rejected_name(result->output, names);
+			return (struct refusal){.scope = REFUSAL_NAME, .name = names->word[i]};
+	return (struct refusal){.scope = REFUSAL_ORDER};
 }
 
 enum order_end order_get(const struct order *order, const struct words *names, const char *path,
-			 const char **refused)
+			 struct refusal *refusal)
 {
-	static const char *const issue[] = {"issue", REQUEST, NULL};
-	static struct uacme_result result;
-	enum order_end end = ORDER_SILENT;
+	static const char *const issue[] = {VERBOSE, "issue", (REQUEST), NULL};
+	struct uacme_result result = {0};
 	struct arena arena = {0};
 	const char *account = account_key(&arena, order->store), *key, *request;
+	bool done = false;
 
-	*refused = NULL;
+	*refusal = (struct refusal){.scope = REFUSAL_ORDER};
 	unlink(ISSUED);
 	unlink(ISSUED ".tmp");
-	if (account && uacme_prepare(account) && have_account(order, &result)) {
-		end = ORDER_REFUSED;
-		if (!pair_make_request(&arena, names, &key, &request) ||
-		    !uacme_give(REQUEST, request))
-			log_warnx("no certificate request for %s", names->word[0]);
-		else if (!uacme_run(order, issue, &result))
-			*refused = refused_name(&result, names);
-		else if (collect(&arena, key, names, path))
-			end = ORDER_DONE;
-	}
+	if (!account || !uacme_prepare(UACME_WORK, 01770, account) || !have_account(order, &result))
+		*refusal = (struct refusal){.scope = REFUSAL_ALL,
+					    .retry = refusal_of(&result, names).retry};
+	else if (!pair_make_request(&arena, names, &key, &request) || !uacme_give(REQUEST, request))
+		log_warnx("no certificate request for %s", names->word[0]);
+	else if (!run(order, issue, &result))
+		*refusal = refusal_of(&result, names);
+	else
+		done = collect(&arena, key, names, path);
 	arena_free(&arena);
-	return end;
+	return done ? ORDER_DONE : result.abandoned ? ORDER_ABANDONED : ORDER_REFUSED;
+}
+
+/* The first certificate of the file, without its key. NULL: there is none. */
+static const char *read_certificate(struct arena *arena, const char *path)
+{
+	static const char last[] = "-----END CERTIFICATE-----";
+	char *text = arena_alloc(arena, PAIR_BYTES_MAX);
+
+	if (!text || small_file_read(AT_FDCWD, path, text, PAIR_BYTES_MAX) < 0)
+		return NULL;
+	const char *begin = strstr(text, "-----BEGIN CERTIFICATE-----");
+	const char *end = begin ? strstr(begin, last) : NULL;
+	return end ? arena_printf(arena, "%.*s%s\n", (int)(end - begin), begin, last) : NULL;
+}
+
+/*
+ * uacme asks only on its way to an order. So it gets a key that has no account. Without --no-ocsp
+ * it would also ask whatever server an imported certificate names.
+ */
+bool order_advice(const struct order *order, char *name, const char *path, time_t *advised)
+{
+	static const char *const ask[] = {"-v",	    "--no-ocsp", "--days=1",	       "-c",
+					  (ADVICE), "issue",	 (ADVICE "/site.csr"), NULL};
+	const struct words names = {.word = &name, .count = 1};
+	struct uacme_result result = {0};
+	struct arena arena = {0};
+	const char *certificate = read_certificate(&arena, path), *key, *request;
+	time_t start, end;
+
+	*advised = 0;
+	if (certificate && pair_make_request(&arena, &names, &key, &request) &&
+	    uacme_prepare(ADVICE, 0750, key) && uacme_give(ADVICE "/site.csr", request) &&
+	    uacme_give(ADVICE "/site-cert.pem", certificate))
+		uacme_run(order, ask, ADVICE_MS, &result);
+	/* Certificates spread over the window, and each keeps its place. */
+	if (certificate && response_window(&result.response, &start, &end))
+		*advised = start + crc32(0, (const uint8_t *)certificate, strlen(certificate)) %
+					   (end - start);
+	arena_free(&arena);
+	return !certificate || strstr(result.response.text, "checking existence");
 }

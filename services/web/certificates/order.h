@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "src/site/site.h"
+#include "services/web/certificates/response.h"
 
 /* By a link of this name uacme starts this program, as its hook. */
 #define ORDER_HOOK_NAME "acme-hook"
@@ -20,24 +20,17 @@ struct order {
 	void *owner;
 };
 
-enum order_end {
-	ORDER_DONE,
-	ORDER_REFUSED, /* of these names */
-	ORDER_SILENT,  /* whatever is asked: no answer, or no account with it */
-};
+enum order_end { ORDER_DONE, ORDER_REFUSED, ORDER_ABANDONED /* to another node */ };
 
-/* Which of a site's host names an authority can be asked for by http: no wildcards, no addresses.
- * In the arena; false: out of memory. */
-bool order_names(struct arena *arena, const struct words *names, struct words *out);
-
-/*
- * Gets a certificate for these names, with a new key, into the file `path`. The log says why it did
- * not. *refused: the one of `names` that it failed at; NULL if that is not known.
- */
+/* Gets a certificate for these names, with a new key, into the file `path`. The log says why it did
+ * not. ORDER_REFUSED sets *refusal. */
 enum order_end order_get(const struct order *order, const struct words *names, const char *path,
-			 const char **refused);
-/* The one of `names` that the authority will not issue for, by uacme's messages; or NULL. */
-const char *order_rejected_name(const char *messages, const struct words *names);
+			 struct refusal *refusal);
+/*
+ * Asks when to renew the certificate in `path` (ARI, RFC 9773), which has that name. Orders nothing.
+ * *advised 0: there is no advice. False: the authority could not be asked.
+ */
+bool order_advice(const struct order *order, char *name, const char *path, time_t *advised);
 
 /* The hook: METHOD TYPE IDENTIFIER TOKEN RESPONSE. See challenge.h. */
 int order_hook(int argc, char **argv);

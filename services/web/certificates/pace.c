@@ -9,9 +9,9 @@
 #include "services/web/certificates/pair.h"
 #include "src/base/log.h"
 
-#define ORDER_S	     60L
-#define BURST	     100
-#define FOR_RENEWALS 20
+#define ORDER_S 60L
+#define BURST	100
+#define RESERVE 20
 
 /* Until the earlier orders no longer count. */
 static time_t debt_s(const char *store, time_t now, char path[PAIR_PATH_BYTES])
@@ -25,13 +25,13 @@ static time_t debt_s(const char *store, time_t now, char path[PAIR_PATH_BYTES])
 	return MAX(st.st_mtime - now, 0);
 }
 
-time_t pace_wait_s(const char *store, time_t now, bool is_renewal)
+time_t pace_next(const char *store, time_t now, bool spare)
 {
 	char path[PAIR_PATH_BYTES];
 	const time_t wait_s =
-		debt_s(store, now, path) - ORDER_S * (BURST - 1 - (is_renewal ? 0 : FOR_RENEWALS));
+		debt_s(store, now, path) - ORDER_S * (BURST - 1 - (spare ? RESERVE : 0));
 
-	return MAX(wait_s, 0);
+	return wait_s > 0 ? now + wait_s : 0;
 }
 
 void pace_count(const char *store, time_t now)

@@ -78,19 +78,39 @@ static bool wrong(char why[PAIR_WHY_BYTES], const char *what)
 	return false;
 }
 
-bool pair_read(struct arena *arena, const char *path, struct pair *pair, char why[PAIR_WHY_BYTES])
+/* Returns what OpenSSL says of it, with the public key at the end; NULL: there is none. */
+static const char *read_certificate(struct arena *arena, const char *path, struct pair *pair)
 {
-	static const char begin[] = "-----BEGIN PUBLIC KEY-----";
 	const char *const certificate[] = {OPENSSL,    "x509",	   "-in",	 path,
 					   "-noout",   "-issuer",  "-startdate", "-enddate",
 					   "-dateopt", "iso_8601", "-ext",	 "subjectAltName",
 					   "-pubkey",  NULL};
-	const char *const key[] = {OPENSSL, "pkey",    "-in",	    path, "-passin",
-				   "pass:", "-pubout", "-text_pub", NULL};
+	const char *text = ask(arena, certificate);
 	size_t length;
 
 	*pair = (struct pair){0};
-	const char *text = ask(arena, certificate);
+	if (!text)
+		return NULL;
+	const char *issuer = line_of(text, "issuer=", &length);
+	snprintf(pair->issuer, sizeof(pair->issuer), "%.*s", (int)length, issuer);
+	pair->from = time_of(text, "notBefore=");
+	pair->until = time_of(text, "notAfter=");
+	return read_names(arena, text, &pair->names) ? text : NULL;
+}
+
+bool pair_read_certificate(struct arena *arena, const char *path, struct pair *pair)
+{
+	return read_certificate(arena, path, pair);
+}
+
+bool pair_read(struct arena *arena, const char *path, struct pair *pair, char why[PAIR_WHY_BYTES])
+{
+	static const char begin[] = "-----BEGIN PUBLIC KEY-----";
+	const char *const key[] = {OPENSSL, "pkey",    "-in",	    path, "-passin",
+				   "pass:", "-pubout", "-text_pub", NULL};
+	const char *text = read_certificate(arena, path, pair);
+	size_t length;
+
 	if (!text)
 		return wrong(why, "found no certificate in PEM, expected one");
 	const char *its_key = ask(arena, key);
@@ -106,11 +126,7 @@ bool pair_read(struct arena *arena, const char *path, struct pair *pair, char wh
 		return wrong(
 			why,
 			"found a key that is too small, expected RSA of 2048 bits or EC of 256");
-	const char *issuer = line_of(text, "issuer=", &length);
-	snprintf(pair->issuer, sizeof(pair->issuer), "%.*s", (int)length, issuer);
-	pair->from = time_of(text, "notBefore=");
-	pair->until = time_of(text, "notAfter=");
-	return read_names(arena, text, &pair->names) || wrong(why, "out of memory");
+	return true;
 }
 
 bool pair_covers(const struct pair *pair, const char *host)

@@ -38,6 +38,8 @@ extern const char *const pair_kinds[PAIR_KINDS]; /* names of their directories *
 
 /* False: `why` says what is wrong with it. Whether its time has come, or is over, is not asked. */
 bool pair_read(struct arena *arena, const char *path, struct pair *pair, char why[PAIR_WHY_BYTES]);
+/* The same, but faster: the key is not looked at. */
+bool pair_read_certificate(struct arena *arena, const char *path, struct pair *pair);
 /* Whether browsers take it for that host; "*.NAME" is covered by itself alone. */
 bool pair_covers(const struct pair *pair, const char *host);
 

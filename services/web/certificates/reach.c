@@ -1,0 +1,240 @@
+#include "services/web/certificates/reach.h"
+
+#include <arpa/inet.h>
+#include <arpa/nameser.h>
+#include <resolv.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "src/base/crc32.h"
+#include "src/base/subprocess.h"
+
+#define CURL	     "/usr/bin/curl"
+#define LOOKUP_TRIES 3 /* resolv.conf allows a second, and a name server may need more */
+#define FETCHES_MAX  4
+#define MAPPED_BYTES 12 /* before the IPv4 address */
+
+/* RFC 1035, 4.1 */
+#define HEADER_BYTES   12
+#define QUESTION_BYTES 4  /* behind the name */
+#define RECORD_BYTES   10 /* between the name and the data */
+
+static struct in6_addr mapped(const void *ipv4)
+{
+	struct in6_addr address = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
+
+	memcpy(address.s6_addr + MAPPED_BYTES, ipv4, sizeof(struct in_addr));
+	return address;
+}
+
+static unsigned number_at(const uint8_t *bytes)
+{
+	return (unsigned)bytes[0] << 8 | bytes[1];
+}
+
+/* Moves behind a name and `bytes` more. False: the response ends before. */
+static bool skip(const uint8_t **at, const uint8_t *end, int bytes)
+{
+	const int name = dn_skipname(*at, end);
+
+	if (name < 0 || name + bytes > end - *at)
+		return false;
+	*at += name + bytes;
+	return true;
+}
+
+bool reach_parse(const uint8_t *response, size_t size, struct reach_addresses *found)
+{
+	if (size < HEADER_BYTES)
+		return false;
+	const uint8_t *at = response + HEADER_BYTES, *end = response + size;
+	const unsigned code = response[3] & 0xf;
+	for (unsigned questions = number_at(response + 4); questions > 0; questions--)
+		if (!skip(&at, end, QUESTION_BYTES))
+			return false;
+	for (unsigned answers = number_at(response + 6); answers > 0; answers--) {
+		if (!skip(&at, end, RECORD_BYTES))
+			return false;
+		const unsigned type = number_at(at - RECORD_BYTES), length = number_at(at - 2);
+		const bool has_room = found->count < REACH_ADDRESSES_MAX;
+		if (length > (size_t)(end - at))
+			return false;
+		if (has_room && type == ns_t_a && length == sizeof(struct in_addr))
+			found->address[found->count++] = mapped(at);
+		else if (has_room && type == ns_t_aaaa && length == sizeof(struct in6_addr))
+			memcpy(&found->address[found->count++], at, length);
+		at += length;
+	}
+	return code == ns_r_noerror || code == ns_r_nxdomain;
+}
+
+static bool look_up(const char *name, int type, struct reach_addresses *found)
+{
+	uint8_t query[NS_PACKETSZ], response[8192];
+	const int length =
+		res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof(query));
+
+	for (int i = 0; length > 0 && i < LOOKUP_TRIES; i++) {
+		const int size = res_send(query, length, response, sizeof(response));
+		if (size > 0)
+			return (size_t)size <= sizeof(response) &&
+			       reach_parse(response, (size_t)size, found);
+	}
+	return false;
+}
+
+static bool is_within(const struct in6_addr *address, const struct in6_addr *network, unsigned bits)
+{
+	for (unsigned i = 0; i < bits; i++)
+		if ((address->s6_addr[i / 8] ^ network->s6_addr[i / 8]) & 0x80 >> i % 8)
+			return false;
+	return true;
+}
+
+static bool is_within_ipv4(const struct in6_addr *address, const void *network, unsigned bits)
+{
+	const struct in6_addr ipv6 = mapped(network);
+
+	return is_within(address, &ipv6, MAPPED_BYTES * 8 + bits);
+}
+
+bool reach_is_public(const struct cluster *cluster, const struct in6_addr *address)
+{
+	/* RFC 6890, multicast, and Azure's metadata service. */
+	static const struct {
+		uint8_t network[4], bits;
+	} closed[] = {{{0}, 8},
+		      {{10}, 8},
+		      {{100, 64}, 10},
+		      {{127}, 8},
+		      {{169, 254}, 16},
+		      {{172, 16}, 12},
+		      {{192}, 24},
+		      {{192, 168}, 16},
+		      {{198, 18}, 15},
+		      {{224}, 3},
+		      {{168, 63, 129, 16}, 32}};
+	/* Teredo and 6to4 contain an IPv4 address. */
+	static const struct in6_addr global = {.s6_addr = {0x20}}, teredo = {.s6_addr = {0x20, 1}},
+				     six_to_four = {.s6_addr = {0x20, 2}};
+
+	if (!IN6_IS_ADDR_V4MAPPED(address))
+		return is_within(address, &global, 3) && !is_within(address, &teredo, 32) &&
+		       !is_within(address, &six_to_four, 16);
+	for (size_t i = 0; i < sizeof(closed) / sizeof(*closed); i++)
+		if (is_within_ipv4(address, closed[i].network, closed[i].bits))
+			return false;
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cluster_node *node = &cluster->node[i];
+		if (is_within_ipv4(address, &node->address.address, node->address.length) ||
+		    is_within_ipv4(address, &node->endpoint, 32))
+			return false;
+	}
+	return true;
+}
+
+static bool is_web_address(const struct cluster *cluster, const struct in6_addr *address)
+{
+	for (size_t i = 0; i < cluster->address_count; i++) {
+		const struct cluster_address *own = &cluster->address[i];
+		if (strcmp(own->role, "web") == 0 &&
+		    (is_within_ipv4(address, &own->address.address, 32) ||
+		     (own->address6.length && is_within(address, &own->address6.address, 128))))
+			return true;
+	}
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cluster_node *node = &cluster->node[i];
+		if (strcmp(node->role, "web") == 0 &&
+		    (is_within_ipv4(address, &node->address.address, 32) ||
+		     (node->endpoint.s_addr && is_within_ipv4(address, &node->endpoint, 32))))
+			return true;
+	}
+	return false;
+}
+
+/* `address`: as in a URL. */
+static void fetch(const char *token, const char *name, const char *address, struct reach *reach)
+{
+	char url[512], secure[64], others[64], output[32768] = "";
+	const char *const argument[] = {
+		CURL, "--disable", "--silent", "--globoff", "--fail", "--max-time", "5",
+		"--max-filesize", "16384", "--write-out", "\n%{http_code}",
+		/* The authority also follows redirects, and takes any certificate there. */
+		"--location", "--max-redirs", "3", "--proto-redir", "=http,https", "--insecure",
+		"--connect-to", secure, "--connect-to", others, url, NULL};
+	const struct subprocess curl = {.argv = (char *const *)(uintptr_t)argument,
+					.environment = (char *const[]){NULL}, /* no proxy */
+					.flags = SUBPROCESS_TIED};
+
+	snprintf(url, sizeof(url), "http://%s/.well-known/acme-challenge/" REACH_FILE, name);
+	snprintf(secure, sizeof(secure), ":443:%s:443", address);
+	snprintf(others, sizeof(others), "::%s:80", address);
+	subprocess_capture(&curl, output, sizeof(output));
+	/* Only a status below 400 has a body. */
+	const long status = output[0] == '\n' && strlen(output) == 4 ? strtol(output, NULL, 10)
+			    : output[0]				     ? 200
+								     : 0;
+	if (strncmp(output, token, strlen(token)) == 0) {
+		reach->leads = LEADS_HERE;
+		snprintf(reach->reason, sizeof(reach->reason), "through %s", address);
+	} else if (status == 0) {
+		snprintf(reach->reason, sizeof(reach->reason), "%s does not respond", address);
+	} else if (status == 401 || status == 403 || status == 429 || status >= 500) {
+		/* A CDN may keep us out, and let the authority in. */
+		snprintf(reach->reason, sizeof(reach->reason), "%s responds with %ld", address,
+			 status);
+	} else {
+		reach->leads = LEADS_ELSEWHERE;
+		snprintf(reach->reason, sizeof(reach->reason), "%s is another server", address);
+	}
+}
+
+static struct reach check_address(const struct cluster *cluster, const char *token,
+				  const char *name, const struct in6_addr *address, int *fetches)
+{
+	char ipv6[INET6_ADDRSTRLEN], text[INET6_ADDRSTRLEN + 2];
+	struct reach reach = {.leads = LEADS_UNKNOWN};
+
+	if (IN6_IS_ADDR_V4MAPPED(address))
+		inet_ntop(AF_INET, address->s6_addr + MAPPED_BYTES, text, sizeof(text));
+	else
+		snprintf(text, sizeof(text), "[%s]",
+			 inet_ntop(AF_INET6, address, ipv6, sizeof(ipv6)));
+	if (is_web_address(cluster, address)) {
+		reach.leads = LEADS_HERE;
+		snprintf(reach.reason, sizeof(reach.reason), "%s", text);
+	} else if (!reach_is_public(cluster, address)) {
+		snprintf(reach.reason, sizeof(reach.reason), "%s is not a public web address",
+			 text);
+	} else if ((*fetches)++ < FETCHES_MAX) {
+		fetch(token, name, text, &reach);
+	}
+	return reach;
+}
+
+struct reach reach_check(const struct cluster *cluster, const char *token, const char *name,
+			 const struct reach *known)
+{
+	struct reach result = {.leads = LEADS_ELSEWHERE, .reason = "it has no address"};
+	struct reach_addresses found = {0};
+	uint32_t digest = 0;
+	int fetches = 0;
+
+	if (!look_up(name, ns_t_a, &found) || !look_up(name, ns_t_aaaa, &found))
+		return (struct reach){.leads = LEADS_UNKNOWN, .reason = "its DNS lookup fails"};
+	/* Name servers vary the order. */
+	for (size_t i = 0; i < found.count; i++)
+		digest += crc32(0, found.address[i].s6_addr, sizeof(found.address[i]));
+	digest = digest ? digest : 1;
+	if (known && known->addresses == digest)
+		return *known;
+	for (size_t i = 0; i < found.count && (i == 0 || result.leads != LEADS_ELSEWHERE); i++) {
+		const struct reach one =
+			check_address(cluster, token, name, &found.address[i], &fetches);
+		if (i == 0 || one.leads > result.leads)
+			result = one;
+	}
+	result.addresses = digest;
+	return result;
+}
