@@ -89,17 +89,27 @@ def test_slow_downloads_do_not_hold_up_a_suspension(s):
 
 
 @needs_tls
-def test_a_certificate_waits_for_slow_downloads(s, tmp_path):
-    """With a stranger's downloads in the other copies, renewals cut off the oldest."""
+def test_a_certificate_that_ends_a_warning_does_not_wait_for_slow_downloads(s, tmp_path):
     downloads = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
-    assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example", "new.example")).returncode == 0
+    assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example")).returncode == 0
+    wait_for("the certificate", lambda: names("b.example") == ["b.example"], 4 * GRACE_S)
+    assert [len(download.read()) for download in downloads[1:]] == [LARGE] * (COPIES_MAX - 1)
+
+
+@needs_tls
+def test_a_renewal_waits_for_slow_downloads(s, tmp_path):
+    """With a stranger's downloads in the other copies, renewals cut off the oldest."""
+    assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example", "old.example", days=30)).returncode == 0
+    wait_for("the first certificate", lambda: "old.example" in names("b.example") and not copies(s))
+    downloads = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
+    assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example")).returncode == 0
     time.sleep(GRACE_S + STALL_S)
-    assert len(copies(s)) == COPIES_MAX and "new.example" not in names("b.example")
+    assert len(copies(s)) == COPIES_MAX and "old.example" in names("b.example")
     assert "has not reloaded yet" in s.status("https")["why"]
     assert "reloading" not in report(s), "a restore would wait"
     assert s.ctl("restart", "https").returncode == 0
     assert [len(download.read()) for download in downloads] == [LARGE] * COPIES_MAX
-    wait_for("the certificate", lambda: "new.example" in names("b.example"))
+    wait_for("the certificate", lambda: "old.example" not in names("b.example"))
 
 
 @needs_tls

@@ -29,7 +29,7 @@
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
-#include "src/service/notify_message.h"
+#include "src/worker/alarms.h"
 #include "src/worker/metrics.h"
 #include "src/worker/worker.h"
 #include "services/web/lighttpd/feature.h"
@@ -41,6 +41,7 @@
 #define ASK_MS	    2000
 #define WEB_GROUP   33 /* www-data, as which lighttpd reads them */
 #define WEB_SERVER  "lighttpd"
+#define WAIT_MAX_S  7200   /* twice what a reload that is not urgent may wait */
 #define OVERDUE_MS  120000 /* more than a reload waits for room */
 
 /* A site's certificate in the store. */
@@ -111,6 +112,21 @@ static int stage(struct https *https, size_t index)
 	return pair_write(path, text, (size_t)n, WEB_GROUP) < 0 ? -1 : 1;
 }
 
+/* Whether the old one will do meanwhile. A self-signed one ends later than any that replaces it. */
+static bool is_renewal(const char *old_path, const char *new_path)
+{
+	struct arena arena = {0};
+	struct pair old, new;
+
+	bool renews = pair_read_certificate(&arena, old_path, &old) &&
+		      pair_read_certificate(&arena, new_path, &new) &&
+		      old.until > time(NULL) + WAIT_MAX_S && new.until >= old.until;
+	for (size_t i = 0; renews && i < new.names.count; i++)
+		renews = pair_covers(&old, new.names.word[i]);
+	arena_free(&arena);
+	return renews;
+}
+
 /* Puts a staged one into place if it has passed. Whether it has been. */
 static bool install(struct https *https, const char *site, enum trial trial)
 {
@@ -123,7 +139,9 @@ static bool install(struct https *https, const char *site, enum trial trial)
 	snprintf(line, sizeof(line), "ssl.pemfile = \"%s\"\n", path);
 	/* nginx reads a certificate when it needs it. */
 	if (trial == TRIAL_PASSED && !web_settings(https->context.cluster)->front)
-		pending_add_certificate(&https->pending);
+		pending_add_certificate(&https->pending,
+					pending_has(&https->pending, PENDING_NEEDED) ||
+						!is_renewal(path, staged));
 	if (trial == TRIAL_PASSED && rename(staged, path) == 0 &&
 	    pair_write(conf, line, strlen(line), WEB_GROUP) == 0)
 		return true;
@@ -135,22 +153,19 @@ static bool install(struct https *https, const char *site, enum trial trial)
 
 static void raise_alarm(const struct https *https)
 {
-	char text[ALARM_BYTES] = "";
-
 	if (https->overdue)
-		snprintf(text, sizeof(text),
-			 "https: " WEB_SERVER
-			 " does not reload: check the file server, then restart " WEB_SERVER);
+		alarm_add("https", NULL,
+			  WEB_SERVER
+			  " does not reload: check the file server, then restart " WEB_SERVER);
 	for (size_t i = 0; i < https->context.cluster->share_count; i++) {
+		const char *site = https->context.cluster->share[i].name;
 		const enum trial trial = https->candidate[i].trial;
-		const size_t used = strlen(text);
 		if (trial != TRIAL_PASSED)
-			snprintf(text + used, sizeof(text) - used,
-				 "%s%s: " WEB_SERVER " %s its new certificate, the log says why",
-				 used > 0 ? "; " : "https: ", https->context.cluster->share[i].name,
-				 trial == TRIAL_REFUSED ? "refuses" : "could not try");
+			alarm_add("https", site,
+				  "%s: " WEB_SERVER " %s its new certificate, the log says why",
+				  site, trial == TRIAL_REFUSED ? "refuses" : "could not try");
 	}
-	worker_alarm(text, false);
+	alarms_raise(false);
 }
 
 /* Whether any is new. */
@@ -217,8 +232,9 @@ static bool tell_web_server(const struct https *https)
 	const pid_t pid = server.pid;
 	if (pid == 0 || strcmp(server.state, "ready") != 0)
 		return pid == 0 || !https->settled;
-	/* Certificates come unattended, and can wait. Only the operator changes settings. */
-	return reload_begin(https->place, pid, pending_has(&https->pending, PENDING_SETTINGS));
+	/* Renewals come unattended, and can wait. */
+	return reload_begin(https->place, pid,
+			    pending_has(&https->pending, PENDING_SETTINGS | PENDING_NEEDED));
 }
 
 /* For a site that has none here, and for who names no site at all: that of the first site, who gets

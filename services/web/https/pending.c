@@ -29,11 +29,11 @@ static void save(const struct pending *pending)
 	pair_write(path, (const char *)&pending->kept, sizeof(pending->kept), 0);
 }
 
-void pending_add_certificate(struct pending *pending)
+void pending_add_certificate(struct pending *pending, bool needed)
 {
-	if (pending_has(pending, PENDING_CERTIFICATES))
+	if (pending_has(pending, needed ? PENDING_NEEDED : PENDING_CERTIFICATES))
 		return;
-	pending->kept.changes |= PENDING_CERTIFICATES;
+	pending->kept.changes |= PENDING_CERTIFICATES | (needed ? PENDING_NEEDED : 0);
 	save(pending);
 }
 

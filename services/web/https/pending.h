@@ -11,7 +11,11 @@
 
 #include "src/config/service.h"
 
-enum { PENDING_CERTIFICATES = 1, PENDING_SETTINGS = 2 };
+enum {
+	PENDING_CERTIFICATES = 1,
+	PENDING_SETTINGS = 2,
+	PENDING_NEEDED = 4, /* beside the first: browsers warn without one of them */
+};
 
 struct pending {
 	const char *place;
@@ -24,7 +28,7 @@ struct pending {
 
 /* False: nothing was kept, as after a boot. */
 bool pending_load(struct pending *pending, const char *place);
-void pending_add_certificate(struct pending *pending);
+void pending_add_certificate(struct pending *pending, bool needed);
 /* Looks for new text in lighttpd's configuration, which is also rewritten at each of its starts.
  * The first text seen is new only if the supervisor has just `reloaded`. */
 void pending_check_settings(struct pending *pending, bool reloaded);
