@@ -17,6 +17,7 @@
 static struct buffer added;
 /* As they were sent, each with a tab at its end. */
 static struct buffer raised;
+static struct buffer summary;
 static bool adding, raised_degraded;
 
 static void send_summary(const char *text, bool degraded)
@@ -125,9 +126,13 @@ static void send_items(const char *items)
 	}
 }
 
+const char *alarms_summary(void)
+{
+	return summary.text ? summary.text : "";
+}
+
 bool alarms_raise(bool degraded)
 {
-	static struct buffer summary;
 	FILE *to = buffer_begin(&raised);
 	char item[ITEM_BYTES];
 

@@ -31,5 +31,7 @@ FILE *alarm_begin(const char *kind, const char *site);
  * nothing if they are the same. `degraded`: as for worker_alarm(). Returns whether there are any.
  */
 bool alarms_raise(bool degraded);
+/* Of what was last raised; "" for none. */
+const char *alarms_summary(void);
 
 #endif

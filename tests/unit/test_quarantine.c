@@ -30,8 +30,8 @@ static void add(enum fault_kind kind, const char *site)
 
 static const char *alarm_text(void)
 {
-	describe(&q, q.alarm, sizeof(q.alarm));
-	return q.alarm;
+	raise_alarms(&q);
+	return alarms_summary();
 }
 
 static void the_alarm_names_the_site_until_it_is_resumed(void **state)

@@ -76,15 +76,15 @@ static void one_alarm_names_all_sites(void **state)
 {
 	const struct cluster_share a = {.name = "a.example"},
 				   b = {.name = "b.example", .user = 1002};
-	char alarm[ALARM_BYTES] = "";
 
 	(void)state;
-	describe(alarm, &a, &(struct site){.old_owner_looks = 1});
-	assert_string_equal(alarm, "");
-	describe(alarm, &a, &(struct site){.fill = FILL_NEAR});
-	describe(alarm, &b, &(struct site){.crowds_out = true});
-	describe(alarm, &a, &(struct site){.old_owner_looks = 9});
-	assert_string_equal(alarm,
+	add_alarms(&a, &(struct site){.old_owner_looks = 1});
+	assert_false(alarms_raise(false));
+	add_alarms(&a, &(struct site){.fill = FILL_NEAR});
+	add_alarms(&b, &(struct site){.crowds_out = true});
+	add_alarms(&a, &(struct site){.old_owner_looks = 9});
+	alarms_raise(false);
+	assert_string_equal(alarms_summary(),
 			    "quota: a.example is nearly full; b.example (user 1002) is filling the "
 			    "disk, and no quota stops it; a.example has files of its earlier user: "
 			    "see `supervisor log share-owner@a.example`");

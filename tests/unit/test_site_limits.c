@@ -10,6 +10,7 @@
 
 #include "services/php/limits/mount_usage.h"
 #include "services/php/limits/usage.h"
+#include "src/worker/alarms.h"
 
 #define STEP_MS 5000
 
@@ -28,16 +29,14 @@ static int setup(void **state)
 /* The alarm after that time on two processors, of which the site used `cpu_pct` of one. */
 static const char *after(uint64_t ms, uint64_t cpu_pct)
 {
-	static char text[400];
-
 	for (uint64_t passed = 0; passed < ms; passed += STEP_MS) {
 		sample.at_ms += STEP_MS;
 		sample.cpu_us += cpu_pct * 10 * STEP_MS;
 		usage_update(&usage, &sample, 2);
 	}
-	text[0] = '\0';
-	usage_describe(&usage, "a.example", text, sizeof(text));
-	return text;
+	usage_add_alarms(&usage, "a.example");
+	alarms_raise(false);
+	return alarms_summary();
 }
 
 static void an_alarm_outlasts_the_error_but_not_the_limit(void **state)

@@ -62,7 +62,7 @@ static void await_notification(const char *wanted)
 	while (!strstr(text, wanted)) {
 		const ssize_t bytes = read(notifications, text, sizeof(text) - 1);
 		need(bytes > 0, "read a notification");
-		text[bytes] = '\0';
+		text[strncmp(text, "ALARM_ITEMS=", 12) == 0 ? 0 : bytes] = '\0';
 		printf("%s\n", text);
 	}
 }

@@ -2,12 +2,13 @@
 
 #include <string.h>
 
+#include "src/worker/alarms.h"
+
 #define CHECK_LIMIT_S  ((time_t)8 * 3600) /* longer than any backup's, so it goes after them */
 #define NEW_SITE_S     10		  /* for its directory and database */
 #define SETTINGS_SHARE 4		  /* their backups take at most a quarter of the time */
 #define PROOF_SHARE    100 /* one site's proofs take at most a hundredth of the time */
 #define PROOF_DAYS_MAX 60
-#define REASONS_SHOWN  3
 #define ALARM_FAILURES 2
 #define CHECK_FAILURES 5 /* an operator may be pruning */
 
@@ -89,39 +90,44 @@ struct queue_entry *queue_next(const struct queue *q, time_t now)
 	return best;
 }
 
-static bool print_alarm(const struct queue_entry *e, time_t now, FILE *alarm)
+/* Returns the text, so that the reason can follow; NULL: there is no alarm. */
+static FILE *begin_alarm(const struct queue_entry *e, time_t now)
 {
 	const struct record *r = &e->record;
 	const enum job_kind kind = e->job.kind;
 	const char *title = job_title(&e->job);
+	const char *site = *e->job.subject == '_' ? NULL : e->job.subject;
 	const bool fails = r->failures >= (kind == JOB_CHECKS ? CHECK_FAILURES : ALARM_FAILURES);
+	FILE *to = NULL;
 
 	if (kind == JOB_PROVES && fails)
-		fprintf(alarm, "; the backup of %s fails its trial restore", title);
+		fprintf(to = alarm_begin("backup/proof", site),
+			"the backup of %s fails its trial restore", title);
 	else if (kind == JOB_PROVES &&
 		 (now - (r->good ? r->good : r->known)) / 86400 >= PROOF_DAYS_MAX)
-		fprintf(alarm, "; %s has had no trial restore for %d days", title, PROOF_DAYS_MAX);
+		fprintf(to = alarm_begin("backup/proof", site),
+			"%s has had no trial restore for %d days", title, PROOF_DAYS_MAX);
 	else if (kind != JOB_SAVES_SITE && fails)
-		fprintf(alarm, "; the job %s fails", title);
+		fprintf(to = alarm_begin("backup/job", site), "the job %s fails", title);
 	else if (kind != JOB_PROVES && record_is_overdue(r, now))
-		fprintf(alarm, "; %s has had no good backup for %d hours", title,
-			RECORD_OVERDUE_HOURS);
+		fprintf(to = alarm_begin("backup", site), "%s has had no good backup for %d hours",
+			title, RECORD_OVERDUE_HOURS);
 	else if (strncmp(r->reason, JOB_WARNING, strlen(JOB_WARNING)) != 0)
-		return false;
+		return NULL;
 	else if (kind == JOB_PROVES)
-		fprintf(alarm, "; the repository of %s fails its check or prune", title);
+		fprintf(to = alarm_begin("backup/repository", site),
+			"the repository of %s fails its check or prune", title);
 	else
-		fprintf(alarm, "; the backup of %s lacks files or a database", title);
-	return true;
+		fprintf(to = alarm_begin("backup/incomplete", site),
+			"the backup of %s lacks files or a database", title);
+	return to;
 }
 
-void queue_print_alarms(const struct queue *q, time_t now, FILE *alarm)
+void queue_add_alarms(const struct queue *q, time_t now)
 {
-	size_t shown = 0;
-
 	for (size_t i = 0; i < q->count; i++) {
-		const char *reason = q->entry[i].record.reason;
-		if (print_alarm(&q->entry[i], now, alarm) && *reason && ++shown <= REASONS_SHOWN)
-			fprintf(alarm, " (%s)", reason);
+		FILE *text = begin_alarm(&q->entry[i], now);
+		if (text && *q->entry[i].record.reason)
+			fprintf(text, " (%s)", q->entry[i].record.reason);
 	}
 }

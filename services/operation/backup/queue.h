@@ -28,6 +28,6 @@ struct queue_entry *queue_next(const struct queue *queue, time_t now);
 enum queue_rank queue_rank(const struct queue_entry *entry);
 time_t queue_limit_s(const struct queue_entry *entry);
 /* Prints "; PHRASE" for each job that needs a person. */
-void queue_print_alarms(const struct queue *queue, time_t now, FILE *alarm);
+void queue_add_alarms(const struct queue *queue, time_t now);
 
 #endif

@@ -10,6 +10,7 @@
 #include "services/operation/backup/digest.h"
 #include "services/operation/backup/task.h"
 #include "services/sites/database/client.h"
+#include "src/worker/alarms.h"
 #include "src/worker/text.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -235,7 +236,7 @@ bool schedule_step(struct schedule *s, const struct cluster *cluster)
 	return start_next(s, cluster) || changed;
 }
 
-void schedule_report(const struct schedule *s, const struct cluster *cluster, FILE *alarm)
+void schedule_report(const struct schedule *s, const struct cluster *cluster)
 {
 	FILE *published = metrics_begin();
 
@@ -247,11 +248,11 @@ void schedule_report(const struct schedule *s, const struct cluster *cluster, FI
 		fprintf(published, "# %s %ld\n", e->job.name, e->record.good);
 	}
 	metrics_publish();
-	queue_print_alarms(&s->queue, time(NULL), alarm);
+	queue_add_alarms(&s->queue, time(NULL));
 	if (s->unrecorded)
-		fputs("; the results cannot be written to the disk", alarm);
+		alarm_add("backup", NULL, "the results cannot be written to the disk");
 	if (time(NULL) < CLOCK_SET_S && job_count(cluster))
-		fputs("; the clock is not set", alarm);
+		alarm_add("backup", NULL, "the clock is not set");
 }
 
 const struct job *schedule_running(const struct schedule *s)

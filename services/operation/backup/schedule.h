@@ -32,8 +32,8 @@ struct schedule {
 
 /* Collects, stops and starts jobs. Returns whether there is something new to report. */
 bool schedule_step(struct schedule *schedule, const struct cluster *cluster);
-/* Publishes the metrics, and prints "; PHRASE" for each alarm. */
-void schedule_report(const struct schedule *schedule, const struct cluster *cluster, FILE *alarm);
+/* Publishes the metrics, and adds the alarms. */
+void schedule_report(const struct schedule *schedule, const struct cluster *cluster);
 /* The job that has been running longest. NULL: none. */
 const struct job *schedule_running(const struct schedule *schedule);
 /* Kills the jobs. They stay due. */

@@ -15,11 +15,11 @@
 #include "services/operation/backup/schedule.h"
 #include "services/operation/backup/task.h"
 #include "src/cli/view.h"
-#include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
 #include "src/cli/answer.h"
+#include "src/worker/alarms.h"
 #include "src/worker/metrics.h"
 
 #define LOOK_MS	     2000
@@ -140,14 +140,12 @@ static void stand_by(struct server *s)
 	s->recover_ms = 0;
 	metrics_begin();
 	metrics_publish();
-	worker_alarm("", false);
+	alarms_raise(false);
 	worker_status("stands by");
 }
 
 static void work(struct server *s)
 {
-	static struct buffer phrases;
-	char alarm[ALARM_BYTES + 1];
 	int status = 0;
 
 	if (s->recovery && waitpid(s->recovery, &status, WNOHANG) != 0) {
@@ -164,14 +162,11 @@ static void work(struct server *s)
 	}
 	if (!schedule_step(&s->schedule, s->context.cluster) && loop_now_ms() < s->report_ms)
 		return;
-	schedule_report(&s->schedule, s->context.cluster, buffer_begin(&phrases));
+	schedule_report(&s->schedule, s->context.cluster);
 	if (s->stuck)
-		fputs("; an interrupted restore cannot be undone, see `log backup`",
-		      phrases.stream);
-	buffer_end(&phrases);
-	snprintf(alarm, sizeof(alarm), "%s%s", *phrases.text ? "backup:" : "",
-		 phrases.text + (*phrases.text != '\0'));
-	worker_alarm(alarm, false);
+		alarm_add("backup/restore", NULL,
+			  "an interrupted restore cannot be undone, see `log backup`");
+	alarms_raise(false);
 	const struct job *job = schedule_running(&s->schedule);
 	/* client/connection/routing.py looks for the first word. */
 	worker_status("active%s%s%s", job ? ": " : "",

@@ -16,8 +16,8 @@
 #include "services/operation/quarantine/feature.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
-#include "src/service/notify_message.h"
 #include "src/site/quarantine.h"
+#include "src/worker/alarms.h"
 
 #define LOOK_MS	  10000
 #define SETTLED_S 60 /* by then this node has the settings that its peer has applied */
@@ -26,7 +26,7 @@ struct quarantine {
 	struct worker_context context;
 	struct faults faults;
 	int64_t now;
-	char alarm[ALARM_BYTES];
+	bool alarmed;
 	bool marked; /* the marks of an earlier process were replaced */
 };
 
@@ -47,54 +47,42 @@ static bool is_quarantined(const struct quarantine *q, const struct cluster_shar
 	       (site->suspended == SITE_SUSPENDED && suspension_of(q, site));
 }
 
-static void describe(const struct quarantine *q, char *text, size_t bytes)
+/* Returns whether there are any. */
+static bool raise_alarms(const struct quarantine *q)
 {
 	const struct cluster *cluster = q->context.cluster;
 	const unsigned unexplained = faults_unexplained(&q->faults, q->now);
-	char names[400] = "";
-	bool pending = false;
 
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		const size_t used = strlen(names);
-		if (is_quarantined(q, &cluster->share[i]))
-			snprintf(names + used, sizeof(names) - used, "%s%s", used ? ", " : "",
-				 cluster->share[i].name);
-		pending |= is_convicted(q, &cluster->share[i]);
-	}
-	const char *site = strchr(names, ',') ? "SITE" : names;
-	*text = '\0';
 	if (unexplained >= FAULTS_REPEATED)
-		snprintf(text, bytes,
-			 "crashes: the data nodes have crashed or hung %u times within an hour, "
-			 "and no "
-			 "site is known as the cause. Look for nfsd/NUMBER in `supervisor log "
-			 "last-crash` and on their consoles, and run `supervisor suspend "
-			 "nfsd/NUMBER`%s%s",
-			 unexplained, names[0] ? ". In quarantine: " : "", names);
-	else if (names[0])
-		snprintf(text, bytes,
-			 "quarantine: %s: offline, because a request has twice crashed or hung a "
-			 "data "
-			 "node. Examine the site, or run `supervisor restore %s`. Then run "
-			 "`supervisor "
-			 "resume %s`%s",
-			 names, site, site,
-			 pending ? ". It is not suspended yet: see `supervisor log quarantine`"
-				 : "");
+		alarm_add("crashes", NULL,
+			  "the data nodes have crashed or hung %u times within an hour, and no "
+			  "site is known as the cause. Look for nfsd/NUMBER in `supervisor log "
+			  "last-crash` and on their consoles, and run `supervisor suspend "
+			  "nfsd/NUMBER`",
+			  unexplained);
+	for (const struct cluster_share *site = cluster->share;
+	     site < cluster->share + cluster->share_count; site++)
+		if (is_quarantined(q, site))
+			alarm_add("quarantine", site->name,
+				  "%s: offline, because a request has twice crashed or hung a data "
+				  "node. Examine the site, or run `supervisor restore %s`. Then "
+				  "run `supervisor resume %s`%s",
+				  site->name, site->name, site->name,
+				  is_convicted(q, site) ? ". It is not suspended yet: see "
+							  "`supervisor log quarantine`"
+							: "");
+	return alarms_raise(false);
 }
 
 static void publish(struct quarantine *q)
 {
 	const struct cluster *cluster = q->context.cluster;
-	char alarm[sizeof(q->alarm)];
+	const bool was_alarmed = q->alarmed;
 
-	describe(q, alarm, sizeof(alarm));
-	if (strcmp(alarm, q->alarm) != 0)
-		worker_alarm(alarm, false);
+	q->alarmed = raise_alarms(q);
 	/* Without an alarm no site is in quarantine, and there are no marks to change. */
-	if (!alarm[0] && !q->alarm[0] && q->marked)
+	if (!q->alarmed && !was_alarmed && q->marked)
 		return;
-	memcpy(q->alarm, alarm, sizeof(alarm));
 	q->marked = true;
 	for (size_t i = 0; i < cluster->share_count; i++)
 		quarantine_mark(cluster->share[i].name, is_quarantined(q, &cluster->share[i]));

@@ -23,6 +23,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
+#include "src/worker/alarms.h"
 
 #define PATIENCE_S    10
 #define AT_ONCE	      STORE_BYTES_MAX
@@ -153,26 +154,19 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 	return taken;
 }
 
-const char *access_log_alarm(const struct access_log *log)
+void access_log_add_alarms(const struct access_log *log)
 {
-	static char errors[256], lost[256];
-	const char *alarm = full_alarm(log->path, log->site, log->traffic.last_refusal);
-
-	if (!alarm && traffic_only_errors(&log->traffic, time(NULL))) {
-		snprintf(errors, sizeof(errors),
-			 "errors: the pages of %s give only errors; see `log php-cgi@%s` on a php "
-			 "node",
-			 log->site, log->site);
-		alarm = errors;
-	}
-	if (!alarm && log->lost_ms && loop_now_ms() < log->lost_ms + LOST_ALARM_MS) {
-		snprintf(lost, sizeof(lost),
-			 "access-log: lines of %s were lost, because they were not stored in "
-			 "time; check its quota and its load",
-			 log->site);
-		alarm = lost;
-	}
-	return alarm;
+	full_add_alarm(log->path, log->site, log->traffic.last_refusal);
+	if (traffic_only_errors(&log->traffic, time(NULL)))
+		alarm_add("errors", log->site,
+			  "the pages of %s give only errors; `site show %s` has the last lines of "
+			  "its logs php-cgi@ and apache@",
+			  log->site, log->site);
+	if (log->lost_ms && loop_now_ms() < log->lost_ms + LOST_ALARM_MS)
+		alarm_add("access-log", log->site,
+			  "lines of %s were lost, because they were not stored in time; check its "
+			  "quota and its load",
+			  log->site);
 }
 
 void access_log_pass_on_shown(const struct access_log *log)

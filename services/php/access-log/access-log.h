@@ -39,7 +39,7 @@ bool access_log_open(struct access_log *log, const char *path, const char *root)
 struct portion access_log_look(struct access_log *log);
 /* Until no more are taken. */
 void access_log_pass_on_shown(const struct access_log *log);
-/* Valid until the next call; NULL: all is well. */
-const char *access_log_alarm(const struct access_log *log);
+/* For alarms_raise(). */
+void access_log_add_alarms(const struct access_log *log);
 
 #endif

@@ -25,8 +25,8 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
-#include "src/service/notify_message.h"
 #include "src/syntax/values.h"
+#include "src/worker/alarms.h"
 #include "src/worker/metrics.h"
 #include "src/worker/worker.h"
 
@@ -54,7 +54,7 @@ struct logs {
 	struct access_log common;
 	const char *directory, *sites;
 	uint32_t every_ms;
-	char alarms[ALARM_BYTES]; /* that are raised */
+	bool alarmed;
 	struct followed *first;
 	size_t children;
 };
@@ -193,7 +193,6 @@ static bool step(struct logs *all, struct followed *one, bool last)
 
 static void step_all(struct logs *all, bool last)
 {
-	char alarms[ALARM_BYTES] = "";
 	FILE *metrics = metrics_begin();
 
 	for (struct followed **at = &all->first, *one = NULL; (one = *at);) {
@@ -202,18 +201,12 @@ static void step_all(struct logs *all, bool last)
 			release(one);
 			continue;
 		}
-		const char *text = access_log_alarm(&one->log);
-		const size_t used = strlen(alarms);
-		if (text)
-			snprintf(alarms + used, sizeof(alarms) - used, "%s%s", used ? "; " : "",
-				 text);
+		access_log_add_alarms(&one->log);
 		traffic_print(&one->log.traffic, one->log.site, metrics);
 		at = &one->next;
 	}
 	metrics_publish();
-	if (strcmp(alarms, all->alarms) != 0)
-		worker_alarm(alarms, false);
-	memcpy(all->alarms, alarms, sizeof(alarms));
+	all->alarmed = alarms_raise(false);
 }
 
 /* A file reports each write. A directory reports only that a log is opened, which costs less. */
@@ -229,7 +222,7 @@ static int watch(const struct logs *all, const char *path)
 /* Whether there is nothing to do before watch() reports something. */
 static bool is_idle(const struct logs *all)
 {
-	return !all->first || (all->single && !all->first->pending && !all->alarms[0]);
+	return !all->first || (all->single && !all->first->pending && !all->alarmed);
 }
 
 static int run(struct logs *all, int signals, int changes)

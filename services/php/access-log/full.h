@@ -8,7 +8,7 @@
 
 #include <time.h>
 
-/* Its text, or NULL. `log`: the path of the site's log, whose last part is `site`. */
-const char *full_alarm(const char *log, const char *site, time_t last_refusal);
+/* `log`: the path of the site's log, whose last part is `site`. */
+void full_add_alarm(const char *log, const char *site, time_t last_refusal);
 
 #endif

@@ -35,7 +35,7 @@
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/process/cgroup.h"
-#include "src/service/notify_message.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/config/config.h"
@@ -44,9 +44,6 @@
 #define SITES_MAX	   (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
 #define PACKETS_PER_SOCKET 4  /* of UDP in a second; by default at most 70 Mbit/s */
 #define FULL_WITH_LESS	   10 /* a tenth is free */
-
-#define INCOMPLETE \
-	"site-limit: this node does not count the sites' files and sockets (log site-limits)"
 
 struct node {
 	struct worker_context context; /* empty without meters */
@@ -103,9 +100,12 @@ static uint64_t full_tmp_bytes(int service)
 static void read_service(int service, struct usage_sample *sample)
 {
 	const uint64_t processes_max = read_number(service, "pids.max", "");
+	const uint64_t processes = read_number(service, "pids.current", "");
 	const uint64_t tmp_bytes = full_tmp_bytes(service);
 
 	sample->refused_forks += read_number(service, "pids.events", "\nmax ");
+	if (processes > sample->processes)
+		sample->processes = processes;
 	if (processes_max > sample->processes_max)
 		sample->processes_max = processes_max;
 	if (tmp_bytes)
@@ -258,6 +258,17 @@ static ssize_t find_site(const struct sites *sites, const char *name)
 	return -1;
 }
 
+static void publish_limits(const char *site, const struct usage_sample *sample)
+{
+	metrics_put_site("cpu_limit_percent", site, sample->cpu_max_pct);
+	metrics_put_site("processes", site, sample->processes);
+	metrics_put_site("processes_limit", site, sample->processes_max);
+	metrics_put_site("open_files", site, sample->meters.used[METER_FILES]);
+	metrics_put_site("open_files_limit", site, sample->meters_max.most[METER_FILES]);
+	metrics_put_site("sockets", site, sample->meters.used[METER_SOCKETS]);
+	metrics_put_site("sockets_limit", site, sample->meters_max.most[METER_SOCKETS]);
+}
+
 static void read_site(const struct node *node, const struct sites *before, struct sites *now,
 		      size_t i, FILE *metrics)
 {
@@ -286,6 +297,7 @@ static void read_site(const struct node *node, const struct sites *before, struc
 		kill_service(slice, largest.name);
 	metrics_put_site("memory_bytes", site->name, read_number(slice, "memory.current", ""));
 	metrics_put_site("memory_limit_bytes", site->name, sample.memory_max_bytes);
+	publish_limits(site->name, &sample);
 	fprintf(metrics, "supervisor_site_cpu_seconds_total{site=\"%s\"} %.3f\n", site->name,
 		(double)sample.cpu_us / 1e6);
 	if (old >= 0 && mount->found && mount->bytes >= before->mount[old].bytes)
@@ -372,8 +384,6 @@ static void wait_for_next_reading(struct node *node, const struct sites *sites)
 int site_limits_worker(int argc, char **argv)
 {
 	static struct sites readings[2];
-	/* One byte more than an alarm holds, so that worker_alarm() marks a cut. */
-	static char raised[ALARM_BYTES + 1], alarm[ALARM_BYTES + 1];
 	struct sites *before = &readings[0], *now = &readings[1];
 	struct node node = {.meters = {-1, -1, -1}, .reload_signal = worker_reload_signal()};
 
@@ -390,13 +400,13 @@ int site_limits_worker(int argc, char **argv)
 	worker_ready();
 	for (;; wait_for_next_reading(&node, before)) {
 		read_sites(&node, before, now);
-		snprintf(alarm, sizeof(alarm), "%s", complete ? "" : INCOMPLETE);
+		if (!complete)
+			alarm_add("site-limit", NULL,
+				  "this node does not count the sites' files and sockets (log "
+				  "site-limits)");
 		for (size_t i = 0; i < now->count; i++)
-			usage_describe(&now->site[i].usage, now->site[i].name, alarm,
-				       sizeof(alarm));
-		if (strcmp(alarm, raised) != 0)
-			worker_alarm(alarm, false);
-		memcpy(raised, alarm, sizeof(raised));
+			usage_add_alarms(&now->site[i].usage, now->site[i].name);
+		alarms_raise(false);
 		struct sites *const next = before;
 		before = now;
 		now = next;

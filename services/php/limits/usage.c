@@ -1,9 +1,9 @@
 #include "services/php/limits/usage.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
+
+#include "src/worker/alarms.h"
 
 #define BUSY_PCT   80 /* of the processor time that it may have */
 #define USER_PCT   15 /* of its processor time; with more, it still gets work done */
@@ -120,20 +120,7 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 	usage->last = *now;
 }
 
-static void __attribute__((format(printf, 3, 4)))
-add_phrase(char *text, size_t bytes, const char *fmt, ...)
-{
-	va_list ap;
-	size_t used = strlen(text);
-
-	snprintf(text + used, bytes - used, "%s", used ? "; " : "site-limit: ");
-	used = strlen(text);
-	va_start(ap, fmt);
-	vsnprintf(text + used, bytes - used, fmt, ap);
-	va_end(ap);
-}
-
-void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes)
+void usage_add_alarms(const struct usage *usage, const char *site)
 {
 	static const char *const metered[METER_KINDS] = {
 		[METER_FILES] = "open files (key open-files)",
@@ -144,31 +131,33 @@ void usage_describe(const struct usage *usage, const char *site, char *text, siz
 	const struct usage_sample *now = &usage->last;
 
 	if (now->at_ms < usage->memory_until_ms)
-		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " MiB (key total-memory)",
-			   site, now->memory_max_bytes >> 20);
+		alarm_add("site-limit/memory", site,
+			  "%s ran out of its %" PRIu64 " MiB (key total-memory)", site,
+			  now->memory_max_bytes >> 20);
 	if (now->tmp_bytes)
-		add_phrase(text, bytes,
-			   "%s has filled its /tmp of %" PRIu64
-			   " MiB (a quarter of key total-memory)",
-			   site, now->tmp_bytes >> 20);
+		alarm_add("site-limit/tmp", site,
+			  "%s has filled its /tmp of %" PRIu64
+			  " MiB (a quarter of key total-memory)",
+			  site, now->tmp_bytes >> 20);
 	if (now->at_ms < usage->processes_until_ms)
-		add_phrase(text, bytes, "%s ran out of its %" PRIu64 " processes (key processes)",
-			   site, now->processes_max);
+		alarm_add("site-limit/processes", site,
+			  "%s ran out of its %" PRIu64 " processes (key processes)", site,
+			  now->processes_max);
 	for (int kind = 0; kind < METER_KINDS; kind++)
 		if (now->at_ms < usage->meters_until_ms[kind])
-			add_phrase(text, bytes, "%s ran out of its %" PRIu64 " %s", site,
-				   now->meters_max.most[kind], metered[kind]);
+			alarm_add("site-limit/count", site, "%s ran out of its %" PRIu64 " %s",
+				  site, now->meters_max.most[kind], metered[kind]);
 	if (now->at_ms < usage->lost_locks_until_ms)
-		add_phrase(text, bytes, "%s lost file locks: its file server had forgotten them",
-			   site);
+		alarm_add("site-limit/locks", site,
+			  "%s lost file locks: its file server had forgotten them", site);
 	if (usage_is_throttled(usage))
-		add_phrase(text, bytes,
-			   "%s keeps %d or more requests at its file server, and is throttled "
-			   "beside other sites",
-			   site, USAGE_REQUESTS);
+		alarm_add("site-limit/requests", site,
+			  "%s keeps %d or more requests at its file server, and is throttled "
+			  "beside other sites",
+			  site, USAGE_REQUESTS);
 	if (usage->busy_ms >= USAGE_BUSY_MS && now->cpu_max_pct)
-		add_phrase(text, bytes, "%s uses all its %u%% of a processor (key cpu)", site,
-			   now->cpu_max_pct);
+		alarm_add("site-limit/cpu", site, "%s uses all its %u%% of a processor (key cpu)",
+			  site, now->cpu_max_pct);
 	else if (usage->busy_ms >= USAGE_BUSY_MS)
-		add_phrase(text, bytes, "%s keeps all processors busy (key cpu)", site);
+		alarm_add("site-limit/cpu", site, "%s keeps all processors busy (key cpu)", site);
 }

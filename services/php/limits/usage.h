@@ -23,6 +23,7 @@ struct usage_sample {
 	uint64_t reread_bytes; /* count: of files that were dropped from memory, and read again */
 	uint64_t cached_bytes; /* of files: what the kernel can free without a kill */
 	uint64_t major_faults; /* count: a page of a program or a mapped file had to be read */
+	uint64_t processes;    /* of the service that has most */
 	uint64_t processes_max, refused_forks;
 	uint64_t tmp_bytes;	  /* size of a /tmp that is full; 0: none is */
 	uint64_t cpu_us, user_us; /* counts; the second is the part outside the kernel */
@@ -53,7 +54,7 @@ void usage_update(struct usage *usage, const struct usage_sample *now, unsigned 
 bool usage_is_stuck(const struct usage *usage);
 /* Whether it must leave the file server to its neighbours for a part of the time (throttle.h). */
 bool usage_is_throttled(const struct usage *usage);
-/* Appends to `text` one phrase for each limit that the site is at, with the key that changes it. */
-void usage_describe(const struct usage *usage, const char *site, char *text, size_t bytes);
+/* One alarm for each limit that the site is at, with the key that changes it. */
+void usage_add_alarms(const struct usage *usage, const char *site);
 
 #endif

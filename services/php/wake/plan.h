@@ -33,6 +33,8 @@ struct sleeper {
 	uint64_t changed_ms; /* when it last woke or came to rest */
 	uint64_t starting_until_ms, used_ms, until_ms;
 	enum verdict verdict;
+	const char *trouble; /* the text of its alarm */
+	uint64_t trouble_until_ms;
 };
 
 struct room {

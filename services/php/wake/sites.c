@@ -23,6 +23,7 @@
 #include "src/kernel/tcp_look.h"
 #include "src/process/cgroup.h"
 #include "src/site/visits.h"
+#include "src/worker/alarms.h"
 #include "src/worker/metrics.h"
 
 #define LOOK_MS		 1000
@@ -55,9 +56,27 @@ void sites_note_use(struct waker *w, const struct cluster_share *site)
 void sites_alarm(struct waker *w, const struct cluster_share *site, const char *text)
 {
 	log_warnx("%s: %s", site ? site->name : "resting sites", text);
-	snprintf(w->alarm, sizeof(w->alarm), "wake: %s; see `supervisor log wake`", text);
-	worker_alarm(w->alarm, false);
-	w->alarm_until_ms = w->room.now_ms + ALARM_MS;
+	if (site) {
+		sites_sleeper(w, site)->trouble = text;
+		sites_sleeper(w, site)->trouble_until_ms = w->room.now_ms + ALARM_MS;
+	} else {
+		snprintf(w->alarm, sizeof(w->alarm), "%s", text);
+		w->alarm_until_ms = w->room.now_ms + ALARM_MS;
+	}
+}
+
+static void raise_alarms(struct waker *w)
+{
+	if (w->room.now_ms < w->alarm_until_ms)
+		alarm_add("wake", NULL, "%s; see `supervisor log wake`", w->alarm);
+	else
+		w->alarm[0] = '\0';
+	for (size_t i = 0; i < w->context.cluster->share_count; i++) {
+		const char *site = w->context.cluster->share[i].name;
+		if (w->room.now_ms < w->sleeper[i].trouble_until_ms)
+			alarm_add("wake", site, "%s: %s", site, w->sleeper[i].trouble);
+	}
+	alarms_raise(false);
 }
 
 static const char *list_path(void)
@@ -223,7 +242,7 @@ static void end_pages(struct waker *w, const struct cluster_share *site)
 
 	snprintf(request.name, sizeof(request.name), "php-cgi@%s", site->name);
 	client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear_nothing, NULL);
-	sites_alarm(w, site, "a site was stopped, because this node has too little memory");
+	sites_alarm(w, site, "it was stopped, because this node has too little memory");
 }
 
 static void set_awake(struct waker *w, const struct cluster_share *site, bool awake)
@@ -361,10 +380,7 @@ int sites_step(struct waker *w)
 							     : wait_ms;
 		wait_ms = MIN(wait_ms, own_ms);
 	}
-	if (w->alarm[0] && w->room.now_ms >= w->alarm_until_ms) {
-		w->alarm[0] = '\0';
-		worker_alarm("", false);
-	}
+	raise_alarms(w);
 	publish(w);
 	return wait_ms;
 }

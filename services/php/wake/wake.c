@@ -110,7 +110,7 @@ static bool serve(struct waker *w, struct client *client)
 		if (w->room.now_ms < client->since_ms + (awake ? START_MS : ROOM_MS))
 			return true;
 		sites_alarm(w, site,
-			    awake ? "a site's services did not start"
+			    awake ? "its services did not start"
 				  : "requests were refused, because this node has no room for more "
 				    "sites");
 		return false;

@@ -38,6 +38,7 @@ void sites_load(struct waker *w, const struct cluster *before);
 void sites_note_use(struct waker *w, const struct cluster_share *site);
 /* Wakes and stops sites. The caller has set `wanted_ms` and `busy` by its clients. Returns the time until the next call. */
 int sites_step(struct waker *w);
+/* With a site, the text is not copied. */
 void sites_alarm(struct waker *w, const struct cluster_share *site, const char *text);
 
 #endif

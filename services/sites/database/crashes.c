@@ -17,6 +17,7 @@
 #include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/worker/alarms.h"
 
 /* Files in the server's directory. */
 #define HISTORY	 "crashes"   /* lines "TIME ACCOUNT", the newest first */
@@ -241,7 +242,7 @@ bool crashes_keep_trace(const char *directory, const struct server_view *view, F
 	return true;
 }
 
-void crashes_print_alarm(const char *directory, FILE *to)
+void crashes_add_alarm(const char *directory)
 {
 	const struct history history = read_history(directory);
 	const struct crash *last = history.crash;
@@ -249,7 +250,8 @@ void crashes_print_alarm(const char *directory, FILE *to)
 	if (interval(&history, 1) > DAY_S || time(NULL) > last->time + ALARM_S ||
 	    locks_out(&history))
 		return;
-	limits_alarm_part(to, "the server has crashed again, ");
+	FILE *to = alarm_begin("database/crashes", NULL);
+	fputs("the server has crashed again, ", to);
 	if (strcmp(last->account, UNKNOWN) == 0)
 		fputs("and no site is known as the cause", to);
 	else

@@ -29,7 +29,7 @@ void crashes_blame(const char *directory, uint64_t connection);
  */
 bool crashes_keep_trace(const char *directory, const struct server_view *view, FILE *sql);
 /* Adds a part to the alarm while crashes repeat that have locked nobody out. */
-void crashes_print_alarm(const char *directory, FILE *to);
+void crashes_add_alarm(const char *directory);
 
 /* Lifts the lock of a site's main account and of its extra users. -1 with a message printed. */
 int crashes_unlock(const char *socket, const char *account);

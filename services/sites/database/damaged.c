@@ -10,6 +10,7 @@
 
 #include "src/base/log.h"
 #include "src/base/tree.h"
+#include "src/worker/alarms.h"
 
 #define KEPT	  "%s/damaged"
 #define STAMP	  "%Y-%m-%dT%H%M%SZ"
@@ -246,15 +247,15 @@ static bool list_kept(const char *directory, glob_t *found)
 	return true;
 }
 
-static void print_tables(const struct server_view *view, const char *folder,
-			 const struct tally *tally, FILE *to)
+static void add_alarm(const struct server_view *view, const char *folder, const struct tally *tally)
 {
 	const struct watched_site *site = limits_site_of_folder(view, folder);
 
 	/* Nobody uses the database of a removed site, or a scratch database. */
 	if (tally->count == 0 || (site ? !site->share : strcmp(folder, "mysql") != 0))
 		return;
-	fputs(" has a damaged ", limits_alarm_part(to, site ? site->share->name : "the server"));
+	FILE *to = alarm_begin("database/damaged", site ? site->share->name : NULL);
+	fprintf(to, "%s has a damaged ", site ? site->share->name : "the server");
 	fputs(tally->fulltext ? "FULLTEXT index" : "table", to);
 	for (size_t i = 0; i < tally->count && !tally->fulltext; i++)
 		fprintf(to, "%s%s", i ? ", " : " ", i < SHOWN_MAX ? tally->table[i] : "and more");
@@ -263,7 +264,7 @@ static void print_tables(const struct server_view *view, const char *folder,
 		fprintf(to, ": supervisor restore %s --database", site->share->name);
 }
 
-void damaged_print_alarm(const char *directory, const struct server_view *view, FILE *to)
+void damaged_add_alarms(const char *directory, const struct server_view *view)
 {
 	struct tally tally = {0};
 	glob_t found;
@@ -274,7 +275,7 @@ void damaged_print_alarm(const char *directory, const struct server_view *view, 
 		count_tables(directory, *path, &tally);
 		if (path[1] && strcmp(last_name(path[0]), last_name(path[1])) == 0)
 			continue;
-		print_tables(view, last_name(*path), &tally, to);
+		add_alarm(view, last_name(*path), &tally);
 		tally = (struct tally){0};
 	}
 	globfree(&found);

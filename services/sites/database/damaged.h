@@ -20,7 +20,7 @@ void damaged_keep(const char *directory, const struct table_file *file);
 int damaged_set_aside(const char *directory, const struct table_file *file);
 
 /* Adds a part to the alarm for each database with damaged tables. */
-void damaged_print_alarm(const char *directory, const struct server_view *view, FILE *to);
+void damaged_add_alarms(const char *directory, const struct server_view *view);
 /* Removes what was kept before that time, unless it still counts. */
 void damaged_expire(const char *directory, time_t before);
 

@@ -14,6 +14,7 @@
 #include "services/sites/database/dump_folder.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
 #define HOUR_MS ((uint64_t)3600 * 1000)
@@ -25,9 +26,8 @@
 #define CHECK_MS      10000 /* whether a site's dump is due */
 #define COLLECT_MS    100
 /* Then one an hour: a site that deletes each dump must not keep the server busy. */
-#define QUICK_TRIES   3
-#define DESCRIPTORS   1024
-#define REASONS_SHOWN 3
+#define QUICK_TRIES 3
+#define DESCRIPTORS 1024
 
 /* Of many sites, one is looked at in two seconds. */
 static uint64_t turn_ms(size_t sites)
@@ -180,22 +180,11 @@ void nightly_stop(struct nightly *nightly)
 	}
 }
 
-const char *nightly_alarm(const struct nightly *nightly)
+void nightly_add_alarms(const struct nightly *nightly)
 {
-	static char
-		text[CLUSTER_SHARES_MAX * (NAME_BYTES + 8) + REASONS_SHOWN * NIGHTLY_REASON_BYTES];
-	size_t used = 0, failed = 0;
-
-	text[0] = '\0';
-	for (size_t i = 0; i < nightly->count && used < sizeof(text); i++) {
-		const struct nightly_site *site = &nightly->site[i];
-		if (!site->reason[0])
-			continue;
-		const bool shown = failed++ < REASONS_SHOWN;
-		used += (size_t)snprintf(text + used, sizeof(text) - used, "%s%s%s%s%s",
-					 used ? ", " : "database: no nightly dump of ", site->name,
-					 shown ? " (" : "", shown ? site->reason : "",
-					 shown ? ")" : "");
-	}
-	return text;
+	for (const struct nightly_site *site = nightly->site; site < nightly->site + nightly->count;
+	     site++)
+		if (site->reason[0])
+			alarm_add("database/dump", site->name, "no nightly dump of %s (%s)",
+				  site->name, site->reason);
 }

@@ -36,7 +36,7 @@ bool nightly_run(struct nightly *nightly, int stop, int ms);
 /* Ends the dumps that run. */
 void nightly_stop(struct nightly *nightly);
 
-/* "" or an alarm that names each site whose dump has failed. Valid until the next call. */
-const char *nightly_alarm(const struct nightly *nightly);
+/* One for each site whose dump has failed. */
+void nightly_add_alarms(const struct nightly *nightly);
 
 #endif

@@ -7,6 +7,7 @@
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
 #define TAKEOVER_S 2 /* in which the pages that wait for the server need the machine */
@@ -39,7 +40,6 @@ struct round {
 	struct server_names names;
 	struct name_set facts;
 	bool waits; /* for database-tend@ */
-	char alarm[256];
 
 	/* Of one site. */
 	const struct cluster_share *site;
@@ -85,8 +85,8 @@ static void create_database(struct round *r, const char *name)
 	const struct extra_name real = in_server(r, name);
 
 	if (obstacle(r, name)) {
-		snprintf(r->alarm, sizeof(r->alarm), "database: %s cannot get the database %s: %s",
-			 r->site->name, name, obstacle(r, name));
+		alarm_add("database/extra", r->site->name, "%s cannot get the database %s: %s",
+			  r->site->name, name, obstacle(r, name));
 		return;
 	}
 	grant(r, r->user, real.text); /* first: a database without a grant is nobody's */
@@ -172,12 +172,10 @@ _Noreturn void extra_create_all(const char *socket)
 		struct round r = {0};
 		const bool good = run_round(&r, socket, context.cluster);
 		/* The first round may meet a server that is ending. */
-		worker_alarm(
-			good || rounds == 0
-				? r.alarm
-				: "database: the extra databases are not all made: see the log",
-			false);
-		const bool complete = good && !r.waits && !*r.alarm;
+		if (!good && rounds > 0)
+			alarm_add("database/extra", NULL,
+				  "the extra databases are not all made: see the log");
+		const bool complete = !alarms_raise(false) && good && !r.waits;
 		const int pause_s = good && r.waits && rounds < 60 ? 1 : RETRY_S;
 		worker_status("%s", complete ? "complete" : "");
 		rounds++;

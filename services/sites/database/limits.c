@@ -8,6 +8,7 @@
 #include "services/sites/database/sizes.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/storage/quota/feature.h"
+#include "src/worker/alarms.h"
 
 #define SIZE_DEFAULT	    (1024 * MIB)
 #define SIZE_LEAST	    (16 * MIB) /* of a default: the empty tables of a large application */
@@ -395,31 +396,33 @@ static unsigned long long mib(uint64_t bytes)
 	return (bytes + MIB - 1) / MIB;
 }
 
-FILE *limits_alarm_part(FILE *to, const char *subject)
+FILE *limits_begin_alarm(const char *kind, const struct watched_site *site)
 {
-	fprintf(to, "%s%s", ftell(to) == 0 ? "database: " : "; ", subject);
+	FILE *to = alarm_begin(kind, site->share ? site->share->name : NULL);
+
+	fputs(limits_site_name(site), to);
 	return to;
 }
 
-static void print_size(const struct server_view *view, const struct watched_site *site, FILE *to)
+static void add_size_alarms(const struct server_view *view, const struct watched_site *site)
 {
-	const char *name = limits_site_name(site);
 	const uint64_t size = size_of(site), limit = site->limits.size_bytes;
 
 	if (size > size_allowed(site))
-		fprintf(limits_alarm_part(to, name),
+		fprintf(limits_begin_alarm("database/full", site),
 			" is over database-size (%lluM) and cannot write", mib(limit));
 	else if (!(site->privileges & MAY_GROW) && view->disk == DISK_LOW)
-		fputs(" has grown on the low disk and cannot write", limits_alarm_part(to, name));
+		fputs(" has grown on the low disk and cannot write",
+		      limits_begin_alarm("database/full", site));
 	else if (size > limit)
-		fprintf(limits_alarm_part(to, name),
+		fprintf(limits_begin_alarm("database/nearly-full", site),
 			" is over database-size (%lluM) since the upgrade, and may grow to %lluM",
 			mib(limit), mib(site->allowance));
 	else if (size > limit / 10 * 9 && size > size_allowed(site) / 10 * 9)
-		fprintf(limits_alarm_part(to, name), " has used 90 %% of database-size (%lluM)",
-			mib(limit));
+		fprintf(limits_begin_alarm("database/nearly-full", site),
+			" has used 90 %% of database-size (%lluM)", mib(limit));
 	if (site->ibtmp_bytes > temporary_allowed(site))
-		fprintf(limits_alarm_part(to, name),
+		fprintf(limits_begin_alarm("database/limit", site),
 			" went over database-size (%lluM) with temporary tables and can create no "
 			"more",
 			mib(limit));
@@ -477,32 +480,34 @@ static void print_excess(const struct watched_site *site, enum excess excess, FI
 	}
 }
 
-void limits_print_alarm(const struct server_view *view, FILE *to)
+void limits_add_alarms(const struct server_view *view)
 {
 	if (view->disk == DISK_FULL)
-		limits_alarm_part(to, "the disk is full: sites can only read, delete and drop "
-				      "until there is room");
+		alarm_add("database/disk-full", NULL,
+			  "the disk is full: sites can only read, delete and drop "
+			  "until there is room");
 	else if (view->disk == DISK_LOW)
-		limits_alarm_part(to, "the disk is low: databases cannot grow");
+		alarm_add("database/disk-low", NULL, "the disk is low: databases cannot grow");
 	if (view->now_ms < view->flood_until_ms)
-		limits_alarm_part(to, "a site opens many connections and does not log in");
+		alarm_add("database/limit", NULL,
+			  "a site opens many connections and does not log in");
 	if (view->now_ms < view->prepared_until_ms)
-		limits_alarm_part(
-			to, "a site abandons many prepared XA transactions: all are rolled back");
+		alarm_add("database/limit", NULL,
+			  "a site abandons many prepared XA transactions: all are rolled back");
 	for (size_t i = 0; i < view->site_count; i++) {
 		const struct watched_site *site = &view->site[i];
 		if (site->locked_out && site->share)
-			fprintf(limits_alarm_part(to, site->share->name),
+			fprintf(limits_begin_alarm("database/locked", site),
 				" has crashed the server twice and is locked out: supervisor "
 				"database unlock %s",
 				site->share->name);
-		print_size(view, site, to);
+		add_size_alarms(view, site);
 		if (site->loan.state == LOAN_STUCK)
 			fputs(" has a scratch database that cannot be dropped: see the log",
-			      limits_alarm_part(to, limits_site_name(site)));
+			      limits_begin_alarm("database/scratch", site));
 		for (enum excess excess = 0; excess < EXCESSES; excess++)
 			if (view->now_ms < site->excess_until_ms[excess])
 				print_excess(site, excess,
-					     limits_alarm_part(to, limits_site_name(site)));
+					     limits_begin_alarm("database/limit", site));
 	}
 }

@@ -155,9 +155,9 @@ bool limits_await_shrinking(const struct server_view *view);
 const struct watched_site *limits_site_of_folder(const struct server_view *view,
 						 const char *folder);
 
-/* Begins the next part of the alarm. Returns `to`. */
-FILE *limits_alarm_part(FILE *to, const char *subject);
-/* The alarm, which names each site and its key; nothing if all is well. */
-void limits_print_alarm(const struct server_view *view, FILE *to);
+/* alarm_begin(), with the site's name as the first word. */
+FILE *limits_begin_alarm(const char *kind, const struct watched_site *site);
+/* Each names its site and its key. */
+void limits_add_alarms(const struct server_view *view);
 
 #endif

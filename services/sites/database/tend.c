@@ -19,7 +19,7 @@
 #include "services/sites/database/upgrade.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
-#include "src/service/notify_message.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 #include "src/site/visits.h"
 
@@ -39,8 +39,7 @@
 #define DAY_S	      (24L * 60 * 60)
 #define KEPT_DAYS     30
 #define SERVER_FOLDER "/.database"
-#define UNFINISHED \
-	"database: the upgrade of the tables has failed: see the log, and restart this service"
+#define UNFINISHED    "the upgrade of the tables has failed: see the log, and restart this service"
 
 /* Whether it answers; -1: the client has ended. */
 static int look(struct client *client, int signals, enum upgrade_state upgrade)
@@ -144,25 +143,23 @@ static int follow(struct client *client, const char *socket, const char *data,
 		  const struct site_accounts *accounts, int signals, enum upgrade_state upgrade)
 {
 	struct nightly nightly = {.socket = socket, .data = data};
-	static char alarm[ALARM_BYTES];
-	char taken[LINE_BYTES] = "";
 	int answers;
 
 	for (size_t i = 0; i < accounts->count; i++)
-		if (accounts->is_taken[i])
-			snprintf(taken, sizeof(taken),
-				 "database: %s: " NAME_TAKEN ", and restart this service",
-				 accounts->site[i]);
-		else
+		if (!accounts->is_taken[i])
 			nightly_add(&nightly, accounts->site[i], accounts->name[i]);
 	while ((answers = look(client, signals, upgrade)) >= 0 && !is_told(signals, 0)) {
-		const char *text =
-			answers ? nightly_alarm(&nightly) : "database: the server does not answer";
-		if (!*text)
-			text = upgrade == UPGRADE_UNFINISHED ? UNFINISHED : taken;
-		if (strcmp(text, alarm) != 0)
-			worker_alarm(text, answers == 0);
-		snprintf(alarm, sizeof(alarm), "%s", text);
+		if (!answers)
+			alarm_add("database/down", NULL, "the server does not answer");
+		if (upgrade == UPGRADE_UNFINISHED)
+			alarm_add("database/upgrade", NULL, UNFINISHED);
+		for (size_t i = 0; i < accounts->count; i++)
+			if (accounts->is_taken[i])
+				alarm_add("database/name", accounts->site[i],
+					  "%s: " NAME_TAKEN ", and restart this service",
+					  accounts->site[i]);
+		nightly_add_alarms(&nightly);
+		alarms_raise(answers == 0);
 		publish_names(data, accounts);
 		if (answers && upgrade != UPGRADE_UNFINISHED)
 			expire_dumps(data);

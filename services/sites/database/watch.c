@@ -25,8 +25,8 @@
 #include "src/base/buffer.h"
 #include "src/base/clock.h"
 #include "src/base/log.h"
-#include "src/service/notify_message.h"
 #include "src/site/carry.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -69,7 +69,6 @@ struct watcher {
 	int nice[WATCHED_MAX];	/* likewise */
 	uint64_t idle_bytes;	/* the least memory that the server has had */
 	bool has_allowances, may_trace;
-	char alarm[ALARM_BYTES];
 };
 
 /* Call it before the main account is changed. */
@@ -214,15 +213,6 @@ static int roll_back_prepared(struct watcher *w)
 	return answered;
 }
 
-static void set_alarm(struct watcher *w, const char *text)
-{
-	if (strcmp(text, w->alarm) == 0)
-		return;
-	snprintf(w->alarm, sizeof(w->alarm), "%s", text);
-	log_warnx("%s", *text ? strchr(text, ' ') + 1 : "all sites are within their limits");
-	worker_alarm(text, false);
-}
-
 static void publish(const struct server_view *view)
 {
 	metrics_begin();
@@ -240,23 +230,21 @@ static void publish(const struct server_view *view)
 		if (!site->partial)
 			metrics_put_site("database_bytes", site->share->name, site->table_bytes);
 		metrics_put_site("database_connections", site->share->name, connections);
+		metrics_put_site("database_limit_bytes", site->share->name,
+				 site->limits.size_bytes);
+		metrics_put_site("database_connections_limit", site->share->name,
+				 site->limits.connections);
 	}
 	metrics_publish();
 }
 
 static void report(struct watcher *w)
 {
-	char text[ALARM_BYTES] = "";
-	FILE *to = fmemopen(text, sizeof(text) - 1, "w");
-
-	if (!to)
-		return;
 	publish(&w->view);
-	damaged_print_alarm(w->directory, &w->view, to);
-	crashes_print_alarm(w->directory, to);
-	limits_print_alarm(&w->view, to);
-	fclose(to);
-	set_alarm(w, text);
+	damaged_add_alarms(w->directory, &w->view);
+	crashes_add_alarm(w->directory);
+	limits_add_alarms(&w->view);
+	alarms_raise(false);
 }
 
 static uint64_t growth(uint64_t before, uint64_t now)
@@ -459,8 +447,11 @@ int watch(const char *socket, const char *directory)
 	worker_load(&w.context);
 	take_sites(&w);
 	/* What fails here is tried again here: the address does not move for it. */
-	while (watch_server(&w) < 0 && !is_stopped(w.signals, IDLE_MS))
-		set_alarm(&w, "database: the sites' limits are not enforced: the server does not "
-			      "answer, or see the log");
+	while (watch_server(&w) < 0 && !is_stopped(w.signals, IDLE_MS)) {
+		alarm_add("database", NULL,
+			  "the sites' limits are not enforced: the server does not answer, or see "
+			  "the log");
+		alarms_raise(false);
+	}
 	return 0;
 }

@@ -4,7 +4,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -21,6 +20,7 @@
 #include "src/site/serving.h"
 #include "src/site/staging.h"
 #include "src/site/carry.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 #include "src/worker/metrics.h"
 #include "src/site/visits.h"
@@ -120,36 +120,21 @@ static bool has_old_owner(const struct cluster_share *share)
 	       owners_pending(&owners, share->user);
 }
 
-/* Appends to a list of ALARM_BYTES. */
-__attribute__((format(printf, 3, 4))) static void append(char *list, const char *separator,
-							 const char *fmt, ...)
-{
-	size_t used = strlen(list);
-	va_list ap;
-
-	snprintf(list + used, ALARM_BYTES - used, "%s", used > 0 ? separator : "");
-	used = strlen(list);
-	va_start(ap, fmt);
-	vsnprintf(list + used, ALARM_BYTES - used, fmt, ap);
-	va_end(ap);
-}
-
 /* The text has no usage in it: each change of an alarm is logged. */
-static void describe(char *alarm, const struct cluster_share *share, const struct site *site)
+static void add_alarms(const struct cluster_share *share, const struct site *site)
 {
-	const char *separator = "; ", *kind = alarm[0] ? "" : "quota: ";
-
 	if (site->fill != FILL_WELL)
-		append(alarm, separator, "%s%s is %s", kind, share->name, words[site->fill]);
+		alarm_add(site->fill == FILL_FULL ? "quota/full" : "quota/nearly-full", share->name,
+			  "%s is %s", share->name, words[site->fill]);
 	else if (site->crowds_out)
-		append(alarm, separator,
-		       "%s%s (user %u) is filling the disk, and no quota stops it", kind,
-		       share->name, share->user);
-	else if (site->old_owner_looks > OLD_OWNER_LOOKS)
-		append(alarm, separator,
-		       "%s%s has files of its earlier user: see `supervisor log share-owner%s%s`",
-		       kind, share->name, share->behind_nginx ? "s" : "@",
-		       share->behind_nginx ? "" : share->name);
+		alarm_add("quota/none", share->name,
+			  "%s (user %u) is filling the disk, and no quota stops it", share->name,
+			  share->user);
+	if (site->old_owner_looks > OLD_OWNER_LOOKS)
+		alarm_add("quota/user", share->name,
+			  "%s has files of its earlier user: see `supervisor log share-owner%s%s`",
+			  share->name, site_can_rest(share) ? "s" : "@",
+			  site_can_rest(share) ? "" : share->name);
 }
 
 static void update(const struct cluster_share *share, struct site *site, const struct usage *usage,
@@ -211,7 +196,7 @@ static void look(const struct cluster *cluster, struct site *site, struct visits
 	static size_t looks;
 	FILE *table = fopen(TABLE_FILE ".new", "we");
 	const struct disk disk = read_disk();
-	char status[ALARM_BYTES] = "", alarm[ALARM_BYTES] = "";
+	char status[256] = "";
 	FILE *metrics = metrics_begin();
 
 	looks++;
@@ -233,15 +218,17 @@ static void look(const struct cluster *cluster, struct site *site, struct visits
 		metrics_put_site("quota_bytes", share->name, usage.bytes_limit);
 		fprintf(metrics, "# %s %lu\n", share->name, usage.bytes >> 20);
 		update(share, &site[i], &usage, &disk);
+		const size_t used = strlen(status);
 		if (site[i].fill != FILL_WELL)
-			append(status, ", ", "%s: %s", share->name, words[site[i].fill]);
-		describe(alarm, share, &site[i]);
+			snprintf(status + used, sizeof(status) - used, "%s%s: %s", used ? ", " : "",
+				 share->name, words[site[i].fill]);
+		add_alarms(share, &site[i]);
 	}
 	if (!table || fclose(table) != 0 || rename(TABLE_FILE ".new", TABLE_FILE) < 0)
 		log_warn("write %s", TABLE_FILE);
 	metrics_publish();
 	worker_status("%s", status);
-	worker_alarm(alarm, false);
+	alarms_raise(false);
 }
 
 static bool has_quotas(const struct cluster *cluster)

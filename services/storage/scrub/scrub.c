@@ -27,10 +27,11 @@
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
-#include "src/service/notify_message.h"
 #include "src/site/carry.h"
 #include "src/site/quarantine.h"
 #include "src/site/serving.h"
+#include "src/syntax/values.h"
+#include "src/worker/alarms.h"
 #include "src/worker/text.h"
 #include "src/worker/worker.h"
 
@@ -210,44 +211,27 @@ static void follow_kernel(const char *owners)
 		suspect_user((uint32_t)strtoul(line, NULL, 10));
 }
 
-struct listing {
-	unsigned long count;
-	char text[ALARM_BYTES - 200];
-};
-
-static int list_damage(void *owner, int fd, const char *name, int depth)
+static int add_alarm(void *owner, int fd, const char *name, int depth)
 {
 	static struct damage damage;
-	struct listing *listing = owner;
-	const size_t used = strlen(listing->text);
 
+	(void)owner;
 	(void)fd;
 	(void)depth;
-	if (!is_ours(name) || !findings_read(name, &damage))
-		return 0;
-	listing->count += damage.count;
-	text_format(listing->text + used, sizeof(listing->text) - used, "%s%s %.100s",
-		    used ? "; " : "", name, damage.paths);
+	if (is_ours(name) && findings_read(name, &damage) && damage.count > 0)
+		alarm_add("damaged", is_name(name) ? name : NULL,
+			  "%lu %s cannot be read; `supervisor scrub` says what to do: %s %.100s",
+			  damage.count, damage.count == 1 ? "file" : "files", name, damage.paths);
 	return 0;
 }
 
 static void raise_alarm(void)
 {
-	static char reported[ALARM_BYTES];
-	struct listing listing = {0};
-	char text[ALARM_BYTES] = "";
-
-	each_name(SCRUB_DAMAGED, list_damage, &listing);
-	if (listing.count)
-		text_format(
-			text, sizeof(text),
-			"damaged: %lu %s cannot be read; `supervisor scrub` says what to do: %s",
-			listing.count, listing.count == 1 ? "file" : "files", listing.text);
-	else if (cannot_record)
-		strcpy(text, "damaged: a check cannot be recorded. See `supervisor log scrub`");
-	if (strcmp(text, reported) != 0)
-		worker_alarm(text, false);
-	memcpy(reported, text, sizeof(text));
+	each_name(SCRUB_DAMAGED, add_alarm, NULL);
+	if (cannot_record)
+		alarm_add("damaged/record", NULL,
+			  "a check cannot be recorded. See `supervisor log scrub`");
+	alarms_raise(false);
 }
 
 /* Walks the next directory that is due. False: the round is over. */

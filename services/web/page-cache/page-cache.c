@@ -28,6 +28,7 @@
 #include "src/base/tree.h"
 #include "src/kernel/knock.h"
 #include "src/syntax/values.h"
+#include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
 enum { NGINX = 3, NODES = 4 }; /* the listening sockets */
@@ -55,7 +56,6 @@ struct service {
 	struct in_addr server;
 	uint16_t port;
 	int requests, held;
-	struct buffer alarm;
 	uint64_t purges, last_purge[32768]; /* by the site's port */
 	uint64_t drained_ms[32768];	    /* when the bucket of guesses is empty; likewise */
 	uint64_t retry_ms;		    /* of the guesses that wait; 0: none does */
@@ -135,36 +135,26 @@ static bool tell_peers(struct service *s)
 	return behind;
 }
 
-static FILE *next_cause(FILE *alarm)
-{
-	fputs(ftell(alarm) == 0 ? "page-cache: " : "; ", alarm);
-	return alarm;
-}
-
-static void set_alarm(struct service *s)
+static void set_alarm(const struct service *s)
 {
 	const struct cluster *cluster = s->context.cluster;
-	FILE *to = buffer_begin(&s->alarm);
 
 	for (size_t i = 0; i < cluster->node_count; i++)
 		if (s->peer[i].ignored >= ALARM_TRIES)
-			fprintf(next_cause(to),
-				"%s confirms no purge on TCP port %d, and may serve old pages",
-				cluster->node[i].name, PURGE_PORT);
+			alarm_add("page-cache/purge", NULL,
+				  "%s confirms no purge on TCP port %d, and may serve old pages",
+				  cluster->node[i].name, PURGE_PORT);
 	if (pages_crowded_ms() && loop_now_ms() < pages_crowded_ms() + ALARM_MS)
-		fputs("too many pages are slow, so others were not cached or renewed; see "
-		      "`supervisor top`",
-		      next_cause(to));
+		alarm_add("page-cache", NULL,
+			  "too many pages are slow, so others were not cached or renewed; see "
+			  "`supervisor top`");
 	for (size_t i = 0; i < cluster->share_count; i++)
-		if (!held_is_known(&cluster->share[i]) && cache_is_on(&cluster->share[i])) {
-			fprintf(next_cause(to),
-				"the pages of %s cannot be counted, so none is stored; "
-				"see `log page-cache`, then `restart page-cache`",
-				cluster->share[i].name);
-			break;
-		}
-	if (buffer_end(&s->alarm))
-		worker_alarm(s->alarm.text, false);
+		if (!held_is_known(&cluster->share[i]) && cache_is_on(&cluster->share[i]))
+			alarm_add("page-cache", cluster->share[i].name,
+				  "the pages of %s cannot be counted, so none is stored; "
+				  "see `log page-cache`, then `restart page-cache`",
+				  cluster->share[i].name);
+	alarms_raise(false);
 }
 
 static void note_result(struct peer *peer, int status)
@@ -220,7 +210,7 @@ static void run(struct service *s, int signals, int changes)
 					{s->held, POLLIN, 0}};
 		const bool behind = tell_peers(s);
 		set_alarm(s);
-		poll(wait, 5, behind || s->retry_ms || s->alarm.size ? RETRY_MS : -1);
+		poll(wait, 5, behind || s->retry_ms || *alarms_summary() ? RETRY_MS : -1);
 		reap(s);
 		order = wait[0].revents ? worker_order(signals) : WORKER_NO_ORDER;
 		if (order == WORKER_RELOAD && worker_reload(&s->context)) {
