@@ -11,7 +11,8 @@
 /* A chat showed the first title, and "(and 3 more)". */
 static void it_has_each_title_that_fits_and_no_text_of_a_site(void **state)
 {
-	static const struct problem problem = {.title = "alarm quota of a", .text = "@everyone"};
+	static const struct digest_line problem = {.title = "alarm quota of a",
+						   .text = "@everyone"};
 	struct message message = {.subject = "first", .count = 3, .open = 2};
 	static struct buffer json;
 	char text[CHAT_BYTES];

@@ -8,10 +8,12 @@
 #include <cmocka.h>
 
 #include "services/operation/backup/record.h"
+#include "services/operation/monitor/digest.h"
 #include "services/operation/monitor/history.h"
 #include "services/operation/notify/ledger.h"
 #include "services/php/access-log/traffic.h"
 #include "src/syntax/moment.h"
+#include "src/worker/alarms.h"
 
 #define HOUR	 ((time_t)3600)
 #define MIDNIGHT ((time_t)1798070400) /* 2026-12-24 */
@@ -94,6 +96,83 @@ static void a_site_that_flaps_sends_one_message_and_hides_no_other_site(void **s
 	}
 	report[0].text = "alarm quota quota: shop.a.example is full; a.example is full\n";
 	assert_string_equal(heard(90), "+alarm quota of a.example");
+}
+
+static void a_summary_has_each_kind_and_counts_the_rest(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 300; i++)
+		alarm_add("certificate", "a", "a name of site %d does not lead here", i);
+	alarm_add("certificate/expiry", "b", "b ends in two days");
+	alarm_add("mail", NULL, "the relay says \"no\n\tALARM=\"");
+	alarms_raise(false);
+	assert_in_range(strlen(alarms_summary()), 1, ALARM_BYTES - 1);
+	assert_non_null(strstr(alarms_summary(),
+			       " more; b ends in two days; mail: the relay says \"no??ALARM=\""));
+	assert_false(alarms_raise(false));
+	assert_string_equal(alarms_summary(), "");
+}
+
+#define SITES 300
+
+/* The titles of all messages while a new site gets both alarms every `step_s`. */
+static const char *told_of_sites(int step_s, int seconds, int *messages)
+{
+	static struct cluster_share site[SITES];
+	static const struct cluster cluster = {.share = site, .share_count = SITES};
+	static char items[SITES * 128], text[8192];
+	const struct view view = {.member = member, .members = 2};
+	size_t used = 0;
+
+	for (int i = 0; i < SITES; i++)
+		snprintf(site[i].name, NAME_BYTES, "s%03d", i);
+	report[0].text = items;
+	*text = '\0';
+	for (int second = 0, count = 0; second < seconds; second += step_s, count++) {
+		struct digest digest = {0};
+		if (count < SITES)
+			used += (size_t)snprintf(
+				items + used, sizeof(items) - used,
+				"item cron s%03d fails\nitem backup/proof s%03d names s000\n",
+				count, count);
+		ledger_advance(&ledger, ledger.now_ms + (uint64_t)step_s * 1000);
+		problems_find(&(struct problem_search){&cluster, &view, report, ledger_note,
+						       ledger_is_open, &ledger});
+		for (size_t i = 0; i < ledger.count; i++)
+			if (ledger_news(&ledger, i, 0))
+				digest_add(&digest, &ledger.entry[i].problem);
+		digest_end(&digest);
+		for (size_t i = 0; i < digest.lines; i++)
+			text_format(text + strlen(text), sizeof(text) - strlen(text), "%s;",
+				    digest.line[i].title);
+		*messages += digest.lines > 0;
+		ledger_delivered(&ledger, 0);
+		arena_free(&digest.arena);
+	}
+	return text;
+}
+
+static void a_wave_through_300_sites_is_two_messages(void **state)
+{
+	int messages = 0;
+
+	(void)state;
+	assert_string_equal(told_of_sites(1, 400, &messages),
+			    "alarm backup/proof of 241 sites;alarm cron of 241 sites;"
+			    "alarm backup/proof of 59 sites;alarm cron of 59 sites;");
+	assert_int_equal(messages, 2);
+}
+
+static void sites_that_fail_one_by_one_are_a_message_each_half_hour(void **state)
+{
+	int messages = 0;
+
+	(void)state;
+	told_of_sites(120, 11 * HOUR, &messages);
+	assert_in_range(messages, 20, 3 + 2 * 11);
+	assert_int_equal(ledger.count, 2 * SITES);
+	for (size_t i = 0; i < ledger.count; i++)
+		assert_true(ledger.entry[i].told);
 }
 
 static void a_flood_of_events_displaces_none_of_another_node_or_kind(void **state)
@@ -220,6 +299,10 @@ int main(void)
 				       setup),
 		cmocka_unit_test_setup(a_site_that_flaps_sends_one_message_and_hides_no_other_site,
 				       setup),
+		cmocka_unit_test_setup(a_wave_through_300_sites_is_two_messages, setup),
+		cmocka_unit_test_setup(sites_that_fail_one_by_one_are_a_message_each_half_hour,
+				       setup),
+		cmocka_unit_test(a_summary_has_each_kind_and_counts_the_rest),
 		cmocka_unit_test(a_flood_of_events_displaces_none_of_another_node_or_kind),
 		cmocka_unit_test(the_events_of_many_former_nodes_do_not_outgrow_the_file),
 		cmocka_unit_test(a_site_gives_only_errors_until_one_page_works),

@@ -14,18 +14,30 @@
 #include "src/cli/client.h"
 #include "src/worker/worker.h"
 
-#define LOOK_MS	  250
-#define TABLES_MS 3000
+#define LOOK_MS	      250
+#define TABLES_MS     3000
+#define MANY_PROBLEMS 200 /* so many are read only as often as the tables */
 
 struct dashboard {
 	const char *run;
 	struct arena arena; /* of the cluster */
 	struct view view;
 	struct picture picture;
+	struct digest problems;
 	struct buffer tables, page;
 	uint64_t tables_ms;
 	bool changed;
 };
+
+static void find_problems(struct dashboard *d)
+{
+	arena_free(&d->problems.arena);
+	d->problems = (struct digest){0};
+	problems_find(&(struct problem_search){d->picture.cluster, &d->view, d->picture.report,
+					       digest_add, NULL, &d->problems});
+	digest_end(&d->problems);
+	d->picture.problems = &d->problems;
+}
 
 /* False after a message. */
 static bool refresh(struct dashboard *d)
@@ -42,6 +54,8 @@ static bool refresh(struct dashboard *d)
 	}
 	d->picture.view = &d->view;
 	d->picture.report = reports_load(&d->view);
+	if (all || d->problems.problems < MANY_PROBLEMS)
+		find_problems(d);
 	if (all) {
 		tables_print(buffer_begin(&d->tables), &d->picture);
 		buffer_end(&d->tables);

@@ -2,12 +2,13 @@
 #ifndef SUPERVISOR_SERVICES_DASHBOARD_MARKUP_H
 #define SUPERVISOR_SERVICES_DASHBOARD_MARKUP_H
 
-#include "services/operation/monitor/report.h"
+#include "services/operation/monitor/digest.h"
 
 struct picture {
 	const struct cluster *cluster;
 	const struct view *view;
 	const struct report *report;
+	const struct digest *problems;
 };
 
 /* Prints markup, then `text` as text, then markup. */

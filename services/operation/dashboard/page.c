@@ -3,39 +3,16 @@
 #include <string.h>
 
 #include "services/operation/dashboard/markup.h"
-#include "services/operation/monitor/problems.h"
 #include "src/base/buffer.h"
 #include "src/syntax/moment.h"
 
-#define PROBLEMS_MAX 30
-#define TICK_S	     5 /* the page changes at least so often, by which its script knows that it lives */
+#define PROBLEMS_SHOWN 100
+#define TICK_S	       5 /* the page changes at least so often, by which its script knows that it lives */
 
-struct listed {
-	struct problem problem[PROBLEMS_MAX];
-	size_t count;
-	bool more;
-};
-
-static void list_problem(void *owner, const struct problem *problem)
-{
-	struct listed *listed = owner;
-
-	for (size_t i = 0; i < listed->count; i++)
-		if (strcmp(listed->problem[i].title, problem->title) == 0)
-			return;
-	if (listed->count < PROBLEMS_MAX)
-		listed->problem[listed->count++] = *problem;
-	else
-		listed->more = true;
-}
-
-static bool is_outage(const struct view *view)
+static bool lacks_php(const struct view *view)
 {
 	size_t php = 0, ready = 0;
 
-	for (size_t i = 0; i < view->leases; i++)
-		if (!view->lease[i].holder[0])
-			return true;
 	for (size_t i = 0; i < view->members; i++)
 		if (strcmp(view->member[i].view.role, "php") == 0) {
 			php++;
@@ -75,31 +52,29 @@ void page_print(FILE *to, const struct picture *picture, const char *tables)
 {
 	const struct view *view = picture->view;
 	const char *name = picture->cluster->name;
-	const bool outage = is_outage(view);
-	struct listed listed = {0};
+	const bool outage = picture->problems->outage || lacks_php(view);
+	const struct digest *digest = picture->problems;
 	char state[64] = "✓ No problems", now[MOMENT_BYTES];
 
-	problems_find(&(struct problem_search){picture->cluster, view, picture->report,
-					       list_problem, NULL, &listed});
-	if (listed.count > 0)
-		snprintf(state, sizeof(state), "%s %zu%s problem%s", outage ? "✕ Outage:" : "▲",
-			 listed.count, listed.more ? "+" : "", listed.count > 1 ? "s" : "");
+	if (digest->lines > 0)
+		snprintf(state, sizeof(state), "%s %zu problem%s", outage ? "✕ Outage:" : "▲",
+			 digest->lines, digest->lines > 1 ? "s" : "");
 	fprintf(to,
 		"%s<title>%s: %s</title><p class='stale' role='alert' hidden>No connection to the "
 		"cluster. This page is out of date.</p>"
 		"<main><header><h1>%s</h1><p class='%s' "
 		"role='status'>%s</p></header><section><h2>Nodes</h2>",
 		head(), name, state, name,
-		outage	       ? "bad"
-		: listed.count ? "warn"
-			       : "good",
+		outage		? "bad"
+		: digest->lines ? "warn"
+				: "good",
 		state);
 	diagram_print(to, picture);
 	fprintf(to, "</section><aside><section%s><h2>Problems</h2><ul>",
-		listed.count ? "" : " hidden");
-	for (size_t i = 0; i < listed.count; i++) {
-		markup_text(to, "<li><b class='warn'>▲ ", listed.problem[i].title, "</b>");
-		markup_text(to, "<small>", listed.problem[i].text, "</small>");
+		digest->lines ? "" : " hidden");
+	for (size_t i = 0; i < digest->lines && i < PROBLEMS_SHOWN; i++) {
+		markup_text(to, "<li><b class='warn'>▲ ", digest->line[i].title, "</b>");
+		markup_text(to, "<small>", digest->line[i].text, "</small>");
 	}
 	fprintf(to, "</ul></section>%s<footer>", tables);
 	for (size_t i = 0; i < view->members; i++)

@@ -19,6 +19,8 @@ struct site_row {
 	const struct cluster_share *site;
 	uint64_t requests[TRAFFIC_MINUTES], errors[TRAFFIC_MINUTES]; /* [0] is now */
 	uint64_t all_requests, all_errors;
+	int64_t files_mib, backup; /* -1: unknown */
+	char problems[128];	   /* their kinds */
 };
 
 static void print_events(FILE *to, const struct cluster *cluster)
@@ -54,20 +56,54 @@ static void add_traffic(struct site_row *row, char *at)
 	}
 }
 
-/* The number in a current report's line "SERVICE: NAME NUMBER"; -1: there is none. */
-static int64_t reported(const struct picture *picture, const char *service, const char *name)
+/* The data nodes' lines "quota: SITE MIB" and "backup: SITE TIME". Returns the free MiB, or -1. */
+static int64_t add_storage(const struct picture *picture, struct site_row *row)
 {
-	char prefix[2 * NAME_BYTES], line[TEXT_LINE_BYTES];
+	const struct cluster *cluster = picture->cluster;
+	char line[TEXT_LINE_BYTES];
+	int64_t free_mib = -1;
 
-	snprintf(prefix, sizeof(prefix), "%s: %s ", service, name);
 	for (size_t i = 0; i < picture->view->members; i++) {
-		const char *at = picture->report[i].text;
-		if (picture->report[i].current &&
-		    strcmp(picture->view->member[i].view.role, "data") == 0 &&
-		    text_next(&at, prefix, line))
-			return strtoll(line, NULL, 10);
+		if (!picture->report[i].current ||
+		    strcmp(picture->view->member[i].view.role, "data") != 0)
+			continue;
+		for (const char *at = picture->report[i].text; text_next(&at, "", line);) {
+			char *name = text_split(line);
+			const int64_t number = strtoll(text_split(name), NULL, 10);
+			const struct cluster_share *site = cluster_find_share(cluster, name);
+			if (strcmp(line, "quota:") == 0 && strcmp(name, "_free") == 0)
+				free_mib = number;
+			else if (strcmp(line, "quota:") == 0 && site)
+				row[site - cluster->share].files_mib = number;
+			else if (strcmp(line, "backup:") == 0 && site)
+				row[site - cluster->share].backup = number;
+		}
 	}
-	return -1;
+	return free_mib;
+}
+
+/* Returns how many sites have one. */
+static size_t add_problems(const struct picture *picture, struct site_row *row)
+{
+	char name[NAME_BYTES];
+	size_t sites = 0;
+
+	for (size_t i = 0; i < picture->problems->problems; i++) {
+		const char *title = picture->problems->problem[i].title;
+		const int end = (int)problem_group(title), begin = (int)strcspn(title, " ") + 1;
+		const struct cluster_share *site =
+			end > begin
+				? cluster_find_share(picture->cluster, problem_site(title, name))
+				: NULL;
+		if (!site)
+			continue;
+		char *list = row[site - picture->cluster->share].problems;
+		const size_t used = strlen(list);
+		sites += used == 0;
+		snprintf(list + used, sizeof(row->problems) - used, "%s%.*s", used ? ", " : "",
+			 end - begin, title + begin);
+	}
+	return sites;
 }
 
 static void print_size(FILE *to, const char *before, int64_t mib)
@@ -90,9 +126,9 @@ static void print_bars(FILE *to, const char *style, const uint64_t *count, uint6
 	fputs("'/>", to);
 }
 
-static void print_site(FILE *to, const struct picture *picture, const struct site_row *row)
+static void print_site(FILE *to, const struct site_row *row)
 {
-	const int64_t backup = reported(picture, "backup", row->site->name);
+	const int64_t backup = row->backup;
 	const int width = TRAFFIC_MINUTES * BAR_STEP;
 	uint64_t most = 1;
 
@@ -100,6 +136,8 @@ static void print_site(FILE *to, const struct picture *picture, const struct sit
 		most = MAX(most, row->requests[i]);
 	markup_text(to, "<tr><td>", row->site->host,
 		    row->site->suspended ? " <span class='soft'>suspended</span>" : "");
+	if (*row->problems)
+		markup_text(to, "<small class='warn'>▲ ", row->problems, "</small>");
 	fprintf(to,
 		"<td class='wide'><svg width='%d' height='%d' aria-hidden='true'><path "
 		"class='base' d='M0 %d.5h%d'/>",
@@ -109,17 +147,19 @@ static void print_site(FILE *to, const struct picture *picture, const struct sit
 	fprintf(to, "</svg><td>%" PRIu64, row->all_requests);
 	fprintf(to, row->all_errors ? "<td><b class='bad'>▲ %" PRIu64 "</b>" : "<td>%" PRIu64,
 		row->all_errors);
-	print_size(to, "<td class='wide'>", reported(picture, "quota", row->site->name));
+	print_size(to, "<td class='wide'>", row->files_mib);
 	if (backup > 0)
 		fprintf(to, "<td>%" PRId64 " h ago", (time(NULL) - backup) / 3600);
 	else
 		fputs(backup < 0 ? "<td>–" : "<td>none", to);
 }
 
-static int busiest_first(const void *a, const void *b)
+static int most_urgent_first(const void *a, const void *b)
 {
 	const struct site_row *one = a, *other = b;
 
+	if (!*one->problems != !*other->problems)
+		return *one->problems ? -1 : 1;
 	if (one->all_requests == other->all_requests)
 		return one->site->id - other->site->id;
 	return one->all_requests > other->all_requests ? -1 : 1;
@@ -145,16 +185,21 @@ static void print_sites(FILE *to, const struct picture *picture)
 		"minutes</h2><table><tr><th>Site<th class='wide'>Traffic<th>Requests<th>Errors<th "
 		"class='wide'>Files<th>Backup",
 		TRAFFIC_MINUTES);
-	for (size_t i = 0; i < cluster->share_count; i++)
+	for (size_t i = 0; i < cluster->share_count; i++) {
 		row[i].site = &cluster->share[i];
+		row[i].files_mib = row[i].backup = -1;
+	}
+	const int64_t free_mib = add_storage(picture, row);
+	const size_t troubled = add_problems(picture, row);
+	const size_t shown = MAX(troubled, MIN(cluster->share_count, SITES_STANDING_MAX));
 	if (cluster->share_count > SITES_STANDING_MAX)
-		qsort(row, cluster->share_count, sizeof(*row), busiest_first);
-	for (size_t i = 0; i < MIN(cluster->share_count, SITES_STANDING_MAX); i++)
-		print_site(to, picture, &row[i]);
-	if (cluster->share_count > SITES_STANDING_MAX)
-		fprintf(to, "<tr><td class='soft'>and %zu with less traffic",
-			cluster->share_count - SITES_STANDING_MAX);
-	print_size(to, "</table><small>Free disk space: ", reported(picture, "quota", "_free"));
+		qsort(row, cluster->share_count, sizeof(*row), most_urgent_first);
+	for (size_t i = 0; i < shown; i++)
+		print_site(to, &row[i]);
+	if (cluster->share_count > shown)
+		fprintf(to, "<tr><td class='soft'>and %zu with no problem and less traffic",
+			cluster->share_count - shown);
+	print_size(to, "</table><small>Free disk space: ", free_mib);
 	fputs("</small></section>", to);
 	free(row);
 }

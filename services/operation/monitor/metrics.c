@@ -6,6 +6,7 @@
 
 #include "services/operation/monitor/catalog.h"
 #include "services/operation/monitor/feature.h"
+#include "services/php/php-cgi/feature.h"
 #include "src/cli/view.h"
 #include "src/clusterfile/current.h"
 #include "src/base/buffer.h"
@@ -54,6 +55,8 @@ static void print_workers(FILE *to, const struct cluster *cluster)
 	const bool counted = tcp_look(&netlink, AF_INET, states, 0, count_request, &workers) == 0;
 	for (size_t i = 0; counted && i < cluster->share_count; i++) {
 		put(to, "site_busy_workers", "site", cluster->share[i].name, workers.busy[i]);
+		put(to, "site_workers_limit", "site", cluster->share[i].name,
+		    php_workers(cluster, &cluster->share[i]));
 		put(to, "site_waiting_requests", "site", cluster->share[i].name,
 		    workers.waiting[i]);
 	}

@@ -1,6 +1,7 @@
 #include "services/operation/monitor/observe.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "src/base/embedded.h"
 #include "src/base/loop.h"
@@ -37,22 +38,52 @@ static void observe_members(const struct view *before, const struct view *now)
 	}
 }
 
+/* The text of the service's first alarm of that kind, or NULL. */
+static const char *find_alarm(const struct view_service *service, const char *kind)
+{
+	char other[STATE_ALARM_BYTES];
+
+	for (size_t i = 0; i < service->alarms.count; i++)
+		if (strcmp(view_alarm_kind(service->alarms.item[i].kind, other), kind) == 0)
+			return service->alarms.item[i].text;
+	return *service->alarm && strcmp(view_alarm_kind(service->alarm, other), kind) == 0
+		       ? service->alarm
+		       : NULL;
+}
+
+/* An event for each kind of alarm that `with` has, and `without` has not. */
+static void record_kinds(const struct view_service *with, const struct view_service *without,
+			 bool ended)
+{
+	char kind[STATE_ALARM_BYTES], previous[STATE_ALARM_BYTES] = "?";
+
+	for (size_t i = 0; *with->alarm && i < MAX(with->alarms.count, 1); i++) {
+		const struct view_alarm *item = with->alarms.count ? &with->alarms.item[i] : NULL;
+		if (strcmp(view_alarm_kind(item ? item->kind : with->alarm, kind), previous) == 0)
+			continue;
+		memcpy(previous, kind, sizeof(kind));
+		if (find_alarm(without, kind) || (item && find_alarm(with, kind) != item->text))
+			continue;
+		if (ended)
+			event_record(EVENT_ALARM, 0, "%s: the alarm %s has ended", with->name,
+				     kind);
+		else if (i == 0 || !item)
+			event_record(EVENT_ALARM, 0, "%s", with->alarm);
+		else
+			event_record(EVENT_ALARM, 0, "%s: %s", kind, item->text);
+	}
+}
+
 static void observe_service(const struct view_service *old, const struct view_service *now)
 {
-	char kind[STATE_ALARM_BYTES], old_kind[STATE_ALARM_BYTES];
-	const bool other_kind = strcmp(view_alarm_kind(old->alarm, old_kind),
-				       view_alarm_kind(now->alarm, kind)) != 0;
-
 	/* In the other states, `why` is about what comes next. */
 	const bool explained = strcmp(now->state, "backoff") == 0 || view_has_failed(now);
 
 	if (now->failures > 0 && old->failures == 0)
 		event_record(EVENT_SERVICE, now->since_ms, "%s has ended%s%s", now->name,
 			     explained ? ": " : ", and is restarted", explained ? now->why : "");
-	if (*old->alarm && (!*now->alarm || other_kind))
-		event_record(EVENT_ALARM, 0, "%s: the alarm %s has ended", now->name, old_kind);
-	if (*now->alarm && (!*old->alarm || other_kind))
-		event_record(EVENT_ALARM, 0, "%s", now->alarm);
+	record_kinds(old, now, true);
+	record_kinds(now, old, false);
 }
 
 static void record_takeover(struct observed_address *address, uint64_t age_ms)

@@ -87,6 +87,24 @@ static bool is_shared(const char *kind)
 	return false;
 }
 
+/* Whether this alarm, or the failure of this service, stops the sites. See client/commands/health.py. */
+static bool is_outage(const struct view *view, const char *node, const char *name)
+{
+	static const char *const vital[] = {
+		"full",	    "read-only", "recovery", "stuck", "database/down", "database/disk-full",
+		"address@", "lighttpd",	 "mariadb@", "nfsd@", "nginx",	       "ocfs2",
+		"serve@"};
+	const size_t length = strcspn(name, "@") + 1;
+	bool holds = false;
+
+	for (size_t i = 0; i < view->leases; i++)
+		holds |= strcmp(view->lease[i].holder, node) == 0;
+	for (size_t i = 0; holds && i < sizeof(vital) / sizeof(*vital); i++)
+		if (strncmp(name, vital[i], length) == 0)
+			return true;
+	return false;
+}
+
 /* `site` may be NULL. `kind` may have a second word. */
 static void find_in_item(const struct problem_search *search, const char *node, bool current,
 			 const char *kind, const struct cluster_share *site, const char *text)
@@ -102,6 +120,7 @@ static void find_in_item(const struct problem_search *search, const char *node, 
 	    : own ? node
 		  : "the cluster");
 	SET(problem.text, "%s: %s", node, text);
+	problem.outage = !site && is_outage(search->view, node, kind);
 	/* A node's own trouble does not end with its death. */
 	if (current || (own && search->is_open && search->is_open(search->owner, problem.title)))
 		search->found(search->owner, &problem);
@@ -158,15 +177,34 @@ static void find_in_report(const struct problem_search *search, const struct con
 		SET(problem.text, "%s: %s", node, text_split(line));
 		SET(problem.title, "service %.*s fails", (int)strspn(line, ALPHANUMERIC ".-_@"),
 		    line);
+		problem.outage = is_outage(search->view, node, line);
 		search->found(search->owner, &problem);
 	}
+}
+
+size_t problem_group(const char *title)
+{
+	const char *of = strstr(title, " of "), *at = strchr(title, '@');
+
+	if (of && strncmp(title, "alarm ", strlen("alarm ")) == 0)
+		return (size_t)(of - title);
+	return at ? (size_t)(at + 1 - title) : 0;
+}
+
+const char *problem_site(const char *title, char name[NAME_BYTES])
+{
+	const char *site = title + problem_group(title);
+
+	site += *site == ' ' ? strlen(" of ") : 0;
+	snprintf(name, NAME_BYTES, "%.*s", (int)strcspn(site, " "), site);
+	return name;
 }
 
 void problems_find(const struct problem_search *search)
 {
 	const struct view *view = search->view;
 	const bool one_copy = data_node_says(view, search->report, "partial");
-	struct problem problem = {.after_s = SETTLED_S, .calm_s = SOON_S};
+	struct problem problem = {.after_s = SETTLED_S, .calm_s = SOON_S, .outage = true};
 	bool data_is_out = false;
 
 	for (size_t i = 0; i < view->leases; i++) {
@@ -179,6 +217,7 @@ void problems_find(const struct problem_search *search)
 	for (size_t i = 0; i < view->members; i++)
 		if (find_of_node(search, &view->member[i], one_copy))
 			data_is_out |= is_data(&view->member[i]);
+	problem.outage = false;
 	SET(problem.title, "the data has only one current copy");
 	SET(problem.text, "`supervisor fence` shows the state of both disks.");
 	if (one_copy &&

@@ -13,6 +13,7 @@ struct problem {
 	char text[PROBLEM_TEXT_BYTES]; /* printable; it may quote a site */
 	uint32_t after_s;	       /* it is worth a message when it has lasted so long */
 	uint32_t calm_s;	       /* it is over when it has been absent for so long */
+	bool outage;		       /* it stops the sites */
 	bool reported;		       /* it is from another node's report */
 };
 
@@ -28,6 +29,13 @@ struct problem_search {
 };
 
 void problems_find(const struct problem_search *search);
+/*
+ * The same problem of several sites is a group. Returns the length of the part of the title that
+ * they share, such as "alarm quota" or "service php-cgi@"; 0: it is not of a site.
+ */
+size_t problem_group(const char *title);
+/* The site in such a title. Returns `name`. */
+const char *problem_site(const char *title, char name[NAME_BYTES]);
 /* Whether a data node says that both disks are up to date, and none says otherwise. */
 bool problems_replicated(const struct view *view, const struct report *report);
 

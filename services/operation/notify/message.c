@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/operation/monitor/digest.h"
 #include "services/sites/mail/post.h"
 #include "services/operation/notify/feature.h"
 #include "src/base/buffer.h"
@@ -19,7 +20,7 @@
 struct message {
 	const struct worker_context *context;
 	char subject[2 * PROBLEM_TITLE_BYTES];
-	const struct problem *problem[SHOWN_MAX];
+	const struct digest_line *problem[SHOWN_MAX];
 	size_t count, open; /* the first `open` of them are not resolved */
 };
 
@@ -95,11 +96,15 @@ static void print_details(FILE *to, const struct message *message)
 	print_quoted(to, ",\"cluster\":", message->context->cluster->name);
 	print_quoted(to, ",\"node\":", message->context->self->name);
 	for (size_t i = 0; i < message->count; i++) {
+		const struct words *titles = &message->problem[i]->titles;
 		print_quoted(to, i ? ",{\"title\":" : ",\"problems\":[{\"title\":",
 			     message->problem[i]->title);
 		print_quoted(to,
 			     ",\"detail\":", i < message->open ? message->problem[i]->text : "");
-		fprintf(to, ",\"resolved\":%s}", i < message->open ? "false" : "true");
+		for (size_t k = 0; k < titles->count; k++)
+			print_quoted(to, k ? "," : ",\"titles\":[", titles->word[k]);
+		fprintf(to, "%s,\"resolved\":%s}", titles->count ? "]" : "",
+			i < message->open ? "false" : "true");
 	}
 	fputc(']', to);
 }
@@ -165,20 +170,17 @@ static bool send_mail(const struct message *message, const char *address, const 
 	return sent;
 }
 
-/* Returns how many there are. */
-static size_t gather(struct message *message, const struct ledger *ledger, size_t target,
-		     enum news news)
+/* Returns how many lines there are. */
+static size_t gather(struct message *message, struct digest *digest, const struct ledger *ledger,
+		     size_t target, enum news news)
 {
-	size_t count = 0;
-
-	for (size_t i = 0; i < ledger->count; i++) {
-		if (ledger_news(ledger, i, target) != news)
-			continue;
-		count++;
-		if (message->count < SHOWN_MAX)
-			message->problem[message->count++] = &ledger->entry[i].problem;
-	}
-	return count;
+	for (size_t i = 0; i < ledger->count; i++)
+		if (ledger_news(ledger, i, target) == news)
+			digest_add(digest, &ledger->entry[i].problem);
+	digest_end(digest);
+	for (size_t i = 0; i < digest->lines && message->count < SHOWN_MAX; i++)
+		message->problem[message->count++] = &digest->line[i];
+	return digest->lines;
 }
 
 bool message_send(const struct worker_context *context, const struct ledger *ledger, size_t target,
@@ -186,19 +188,25 @@ bool message_send(const struct worker_context *context, const struct ledger *led
 {
 	const char *to = notify_settings(context->cluster)->targets.word[target];
 	struct message message = {.context = context};
+	struct digest open = {0}, resolved = {0};
 	char more[40] = "";
+	bool sent = true;
 
-	message.open = gather(&message, ledger, target, NEWS_PROBLEM);
-	const size_t all = message.open + gather(&message, ledger, target, NEWS_RESOLVED);
-	if (message.count == 0)
-		return true;
+	message.open = gather(&message, &open, ledger, target, NEWS_PROBLEM);
+	const size_t all =
+		message.open + gather(&message, &resolved, ledger, target, NEWS_RESOLVED);
 	if (all > 1)
 		snprintf(more, sizeof(more), " (and %zu more)", all - 1);
-	snprintf(message.subject, sizeof(message.subject), "[%s] %s: %s%s", context->cluster->name,
-		 message.open ? "PROBLEM" : "RESOLVED", message.problem[0]->title, more);
-	const bool sent =
-		notify_is_url(to) ? send_webhook(&message, to) : send_mail(&message, to, password);
-	log_info("%s recipient %zu: %s", sent ? "sent to" : "cannot send to", target + 1,
-		 message.subject);
+	if (all > 0) {
+		snprintf(message.subject, sizeof(message.subject), "[%s] %s: %s%s",
+			 context->cluster->name, message.open ? "PROBLEM" : "RESOLVED",
+			 message.problem[0]->title, more);
+		sent = notify_is_url(to) ? send_webhook(&message, to)
+					 : send_mail(&message, to, password);
+		log_info("%s recipient %zu: %s", sent ? "sent to" : "cannot send to", target + 1,
+			 message.subject);
+	}
+	arena_free(&open.arena);
+	arena_free(&resolved.arena);
 	return sent;
 }

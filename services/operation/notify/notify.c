@@ -85,8 +85,13 @@ static void choose_sender(struct notifier *n, const struct report *report, bool 
 
 	if (!n->sends && sender != SIZE_MAX)
 		adopt(n, &report[sender % CLUSTER_NODES_MAX], 0);
-	/* The sender may have reached some targets before it failed at another. */
-	for (size_t i = 0; sender == SIZE_MAX && !n->sends && i < n->view.members; i++)
+	/*
+	 * The sender may have reached some targets before it failed at another. One that is being
+	 * replaced may have sent a last message.
+	 */
+	const bool between =
+		n->sends ? loop_now_ms() - n->claimed_ms < CLAIM_MS : sender == SIZE_MAX;
+	for (size_t i = 0; between && i < n->view.members; i++)
 		if (is_other_notifier(&n->view.member[i]) && report[i].current)
 			adopt(n, &report[i], n->serial + 1);
 	n->sends = able && (n->sends ? own < sender

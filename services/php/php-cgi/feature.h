@@ -30,6 +30,8 @@ static inline uint64_t php_post_bytes(const struct cluster_share *site)
 }
 
 uint64_t php_machine_memory(void); /* in bytes */
+/* The key `workers`, or its default on this machine. */
+uint32_t php_workers(const struct cluster *cluster, const struct cluster_share *site);
 
 extern const struct key php_keys[];
 extern const struct variable php_variables[];

@@ -21,19 +21,21 @@ uint64_t php_machine_memory(void)
 	return (uint64_t)machine.totalram * machine.mem_unit;
 }
 
+uint32_t php_workers(const struct cluster *cluster, const struct cluster_share *site)
+{
+	if (php_site(site)->workers)
+		return php_site(site)->workers;
+	const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+	return workers_for(
+		php_machine_memory(), processors > 0 ? (unsigned)processors : 1,
+		MIN(cluster->share_count, site_can_rest(site) ? BUSY_SITES : SITES_STANDING_MAX));
+}
+
 static bool read_workers(struct expansion *e)
 {
-	const uint32_t given = php_site(e->site)->workers;
-	const long processors = sysconf(_SC_NPROCESSORS_ONLN);
-
-	if (given)
-		return variable_add_number(e, given);
-	if (e->suited)
+	if (e->suited && !php_site(e->site)->workers)
 		*e->suited = true;
-	return variable_add_number(
-		e, workers_for(php_machine_memory(), processors > 0 ? (unsigned)processors : 1,
-			       MIN(e->cluster->share_count,
-				   site_can_rest(e->site) ? BUSY_SITES : SITES_STANDING_MAX)));
+	return variable_add_number(e, php_workers(e->cluster, e->site));
 }
 
 static bool read_post(struct expansion *e)
