@@ -12,5 +12,5 @@ shutdown-timeout = 5m
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
 # Of several alarms the first service's is shown to the other nodes: name servers and updates come last.
-services = log kernel names network clock-server gossip settings-store agent %{operator} share-dirs serve@%{leases.data} share-owner@%{sites.standing} %{share-owners} %{access-log-store} old-sessions ocfs2-space scrub quota-watch %{mail} certificates database@%{databases} floating-ip@%{hetzner.address} monitor metrics@%{metrics-port} %{syslog} history backup %{notify} memory nameserver@%{nameservers} %{updates}
+services = log kernel names network clock-server gossip settings-store agent %{operator} share-dirs serve@%{leases.data} share-owner@%{sites.standing} %{share-owners} %{access-log-store} old-sessions task-results ocfs2-space scrub quota-watch %{mail} certificates database@%{databases} floating-ip@%{hetzner.address} monitor metrics@%{metrics-port} %{syslog} history backup %{notify} memory nameserver@%{nameservers} %{updates}
 on-request = ocfs2-check quota-recount

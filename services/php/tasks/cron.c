@@ -18,12 +18,14 @@
 
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
+#include "services/php/tasks/results.h"
 #include "services/php/tasks/shell_task.h"
 #include "services/php/tasks/task_ini.h"
 #include "services/php/tasks/turn.h"
 #include "services/php/shell/feature.h"
 #include "services/node/ssh/site_mode.h"
 #include "src/base/arena.h"
+#include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/worker/worker.h"
@@ -36,7 +38,7 @@ struct task {
 	struct cron cron;
 	struct words argument;
 	pid_t pid; /* 0: does not run */
-	time_t since;
+	struct task_result result;
 };
 
 struct site {
@@ -59,14 +61,47 @@ static int prepare_task(const void *owner)
 	return chdir(site->turn.directory);
 }
 
+static const char *results_of(const struct site *site)
+{
+	static struct buffer text;
+
+	buffer_begin(&text);
+	for (const struct task *task = site->task; task < site->task + site->count; task++)
+		if (task->cron.command.count > 0)
+			result_print(text.stream, task->text, &task->result);
+	buffer_end(&text);
+	return text.text;
+}
+
+/* What still ran when the turn came here has ended with the one who had it. */
+static void load_results(const struct site *site)
+{
+	static char file[RESULTS_BYTES];
+	const ssize_t n = pread(site->turn.fd, file, sizeof(file) - 1, 0);
+	const time_t now = time(NULL);
+	bool changed = false;
+
+	file[n > 0 ? n : 0] = '\0';
+	for (struct task *task = site->task; task < site->task + site->count; task++) {
+		task->result = result_find(file, task->text);
+		changed |= task->result.running ||
+			   (!task->result.known && task->cron.command.count > 0);
+		if (task->result.running)
+			result_end(&task->result, RESULT_LOST, now);
+		if (!task->result.known)
+			task->result.known = now;
+	}
+	if (changed)
+		turn_note(&site->turn, results_of(site));
+}
+
 static void begin(const struct site *site, struct task *task, time_t now)
 {
 	if (task->pid > 0) {
 		log_warnx("%s: not begun again: it still runs, since %lld s", task->text,
-			  (long long)(now - task->since));
+			  (long long)(now - task->result.start));
 		return;
 	}
-	task->since = now;
 	const struct subprocess program = {.argv = task->argument.word,
 					   .flags = SUBPROCESS_UNBLOCK,
 					   .prepare = prepare_task,
@@ -75,6 +110,7 @@ static void begin(const struct site *site, struct task *task, time_t now)
 	if (task->pid < 0) {
 		log_warn("%s: fork", task->text);
 		task->pid = 0;
+		result_end(&task->result, 127, now);
 		return;
 	}
 	worker_status("runs %s", task->text);
@@ -82,13 +118,12 @@ static void begin(const struct site *site, struct task *task, time_t now)
 
 static void end(struct task *task, int status)
 {
-	const long long seconds = (long long)(time(NULL) - task->since);
-	char how[32] = "well";
+	const long long seconds = (long long)(time(NULL) - task->result.start);
+	char how[RESULT_TEXT_BYTES];
 
-	if (WIFSIGNALED(status))
-		snprintf(how, sizeof(how), "by signal %d", WTERMSIG(status));
-	else if (WEXITSTATUS(status) != 0)
-		snprintf(how, sizeof(how), "with exit code %d", WEXITSTATUS(status));
+	result_end(&task->result, WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status),
+		   time(NULL));
+	result_describe(task->result.code, how);
 	task->pid = 0;
 	(status == 0 ? log_info : log_warnx)("%s: ended %s after %lld s", task->text, how, seconds);
 	worker_status("%s: ended %s after %lld s", task->text, how, seconds);
@@ -98,14 +133,20 @@ static void end(struct task *task, int status)
 static size_t look_for_ends(const struct site *site)
 {
 	size_t running = 0;
+	bool any = false;
 	int status;
 
 	for (size_t i = 0; i < site->count; i++) {
 		struct task *task = &site->task[i];
-		if (task->pid > 0 && waitpid(task->pid, &status, WNOHANG) == task->pid)
+		if (task->pid > 0 && waitpid(task->pid, &status, WNOHANG) == task->pid) {
 			end(task, status);
+			any = true;
+		}
 		running += task->pid > 0;
 	}
+	/* After a pause of this machine, the file may be another node's. */
+	if (any && turn_is_ours(&site->turn))
+		turn_note(&site->turn, results_of(site));
 	return running;
 }
 
@@ -120,15 +161,21 @@ static bool begin_due(struct site *site, time_t now)
 		return true;
 	/* The first time; or one whose clock was wrong wrote it. */
 	if (after == 0 || after > minute + CRON_CATCH_UP_S)
-		return turn_begin(&site->turn, minute);
+		return turn_begin(&site->turn, minute, results_of(site));
 	if (after < minute - CRON_CATCH_UP_S)
 		after = minute - CRON_CATCH_UP_S;
-	for (size_t i = 0; i < site->count && !any; i++)
-		any = cron_was_due(&site->task[i].cron, after, minute);
+	for (struct task *task = site->task; task < site->task + site->count; task++) {
+		if (!cron_was_due(&task->cron, after, minute))
+			continue;
+		any = true;
+		if (task->pid == 0)
+			task->result.start = now;
+		task->result.running = true;
+	}
 	if (!any)
 		return true;
 	/* First the word, then the deed: whoever is next begins none of them a second time. */
-	if (!turn_begin(&site->turn, minute))
+	if (!turn_begin(&site->turn, minute, results_of(site)))
 		return false;
 	for (size_t i = 0; i < site->count; i++)
 		if (cron_was_due(&site->task[i].cron, after, minute))
@@ -170,6 +217,7 @@ static bool read_task(struct site *site, const char *text, struct task *task)
 	static struct config_report report;
 	const struct place place = {&report, "arguments", 0, "cron"};
 	const struct words *command = &task->cron.command;
+	char alarm[256];
 	bool good = true;
 
 	*task = (struct task){.text = text};
@@ -179,8 +227,10 @@ static bool read_task(struct site *site, const char *text, struct task *task)
 	}
 	if (task->cron.zone && access(task->cron.zone, R_OK) < 0) {
 		log_warn("CRON_TZ: %s", task->cron.zone);
-		worker_alarm("cron: a site has an unknown CRON_TZ, and its tasks run by UTC",
-			     false);
+		snprintf(alarm, sizeof(alarm),
+			 "cron: %s has an unknown CRON_TZ, and its tasks run by UTC",
+			 strrchr(site->turn.directory, '/') + 1);
+		worker_alarm(alarm, false);
 	}
 	if (site->table.shell)
 		return command->count == 0 ||
@@ -228,6 +278,7 @@ int cron_worker(int argc, char **argv)
 	while (!turn_take(&site.turn))
 		if (poll(&told, 1, TURN_MS) > 0)
 			return 0;
+	load_results(&site);
 	worker_status("runs the site's tasks");
 	if (task_ini_create(site.php) < 0)
 		log_warn("write the site's settings for a PHP that a task starts");

@@ -19,6 +19,8 @@ static inline struct tasks_site *tasks_site(const struct cluster_share *site)
 
 int cron_worker(int argc, char **argv);
 int command_worker(int argc, char **argv);
+int task_results_worker(int argc, char **argv);
+int cmd_tasks(int argc, char **argv);
 int cmd_run(int argc, char **argv);
 
 #endif

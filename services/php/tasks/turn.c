@@ -1,5 +1,6 @@
 #include "services/php/tasks/turn.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -56,16 +57,35 @@ bool turn_is_ours(const struct turn *turn)
 	return is_there(turn->fd) && read_number(turn->fd, text) >= 0;
 }
 
-bool turn_begin(struct turn *turn, time_t minute)
+static bool write_file(const struct turn *turn, time_t minute, const char *results)
 {
-	char text[NUMBER_BYTES];
-	const int length = snprintf(text, sizeof(text), "%lld\n", (long long)minute);
+	char *text = NULL;
+	const int length = asprintf(&text, "%lld%s\n", (long long)minute, results);
+	const bool written = length > 0 && is_there(turn->fd) &&
+			     pwrite(turn->fd, text, (size_t)length, 0) == length &&
+			     ftruncate(turn->fd, length) == 0;
 
-	if (!is_there(turn->fd) || pwrite(turn->fd, text, (size_t)length, 0) != length ||
-	    ftruncate(turn->fd, length) < 0 || fsync(turn->fd) < 0) {
+	if (length > 0)
+		free(text);
+	return written;
+}
+
+bool turn_begin(struct turn *turn, time_t minute, const char *results)
+{
+	/* At the site's quota there may be room for the minute alone. Its tasks may free some. */
+	for (int alone = 0; alone <= 1; alone++)
+		if (write_file(turn, minute, alone ? "" : results) && fsync(turn->fd) == 0) {
+			turn->begun = minute;
+			return true;
+		} else if (errno != EDQUOT && errno != ENOSPC) {
+			break;
+		}
+	log_warn("write %s/" TURN_FILE, turn->directory);
+	return false;
+}
+
+void turn_note(const struct turn *turn, const char *results)
+{
+	if (!write_file(turn, turn->begun, results))
 		log_warn("write %s/" TURN_FILE, turn->directory);
-		return false;
-	}
-	turn->begun = minute;
-	return true;
 }
