@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 
-from commands import all_nodes, dashboard, one_node, status, support, top
+from commands import all_nodes, dashboard, one_node, site, status, support, top
 from connection import clusters, routing
 from connection.clusters import ClientError, UsageError
 from connection.command import Command, parse
@@ -81,6 +81,12 @@ def run(transport: Transport, command: Command) -> int:
     if command.verb == "top":
         refuse_extras(command, 0)
         return top.run(transport, command.has("--json"))
+    if command.action == "site show":
+        refuse_extras(command, 2)
+        return site.show(transport, command)
+    if command.action == "site list" and command.has("--problems"):
+        refuse_extras(command, 1, "--problems")
+        return site.list_problems(transport, command.has("--json"))
     if command.verb == "node":
         return answer(command, (revive if command.has("--offline") else members).run(transport, command))
     if command.action == "site import":

@@ -38,9 +38,9 @@ def ask_node(transport: Transport, node: Node) -> Row:
     return responses
 
 
-def gather(transport: Transport) -> Row:
+def ask_all(transport: Transport) -> tuple[health.Responses, dict[str, str]]:
     """Each command costs a node three processes. So web and php nodes are asked for their view only if no data node responds."""
-    errors = {}
+    errors: dict[str, str] = {}
 
     def collect(nodes: list[Node], request: Callable[[Node], Row]) -> dict[Node, Row]:
         responses = {}
@@ -54,7 +54,15 @@ def gather(transport: Transport) -> Row:
     rows = collect(transport.cluster.vms, lambda node: ask_node(transport, node))
     if not any(node.role == "data" for node in rows):
         rows = {node: rows[node] | view for node, view in collect(list(rows), lambda node: ask(transport, node, VIEW)).items()}
-    return {"cluster": transport.cluster.name, **health.judge({node.name: row for node, row in rows.items()}, errors)}
+    if rows and not any("site list" in row for row in rows.values()):
+        with contextlib.suppress(ClientError, StopIteration):
+            node = next(node for node in rows if node.role != "data")
+            rows[node] |= ask(transport, node, ["site list"])
+    return {node.name: row for node, row in rows.items()}, errors
+
+
+def gather(transport: Transport) -> Row:
+    return {"cluster": transport.cluster.name, **health.judge(*ask_all(transport))}
 
 
 def table(rows: list[Row], **headings: str) -> Iterator[str]:

@@ -40,6 +40,7 @@ static const struct option options[] = {
 	{"--node", "NAME", NULL, PLACE(node), "act as this node of cluster.conf"},
 	{"--path", "PATH", NULL, PLACE(path), "only this file or directory; / for all files"},
 	{"--pause", "SECONDS", NULL, PLACE(for_client), "time for a load balancer to notice (60)"},
+	{"--problems", NULL, NULL, PLACE(problems), "only the sites that have a problem"},
 	{"--profile", "NAME", NULL, PLACE(profile), "use the services of this profile"},
 	{"--purged", NULL, NULL, PLACE(purged), "use the backups of a purged site of this name"},
 	{"--replace", NULL, NULL, PLACE(replace), "overwrite what has the same name"},

@@ -25,7 +25,8 @@ pytestmark = [pytest.mark.timed("real leases"), needs_programs, pytest.mark.skip
 
 OUTSIDE = "10.99.200.1"
 NODES = {"data1": "data", "data2": "data", "php1": "php", "web1": "web"}
-SERVICES = {"data": "settings-store share-dirs share-owner@%{shares} certificates history backup %{notify} database@%{databases}",
+SERVICES = {"data": "settings-store share-dirs share-owner@%{sites.standing} %{share-owners} certificates history backup "
+                    "%{notify} database@%{databases}",
             "php": "settings php-cgi@%{shares} site-limits", "web": "settings lighttpd %{notify}"}
 NOTHING = "kind = oneshot\nstart = /bin/true\n"
 # As a mount would, it waits for the site's directory. A sandbox that is made earlier never sees it.
@@ -44,8 +45,10 @@ pivot_root . old; cd /; umount -l /old; exec /init "$3"
 
 
 class ProcessCluster(LeaseCluster):
+    ROLES, LEASES = NODES, {"db": ("data", "data2"), "nfs": ("data", "data1")}
+
     def __init__(self, options, sites):
-        super().__init__(NODES, {"db": ("data", "data2"), "nfs": ("data", "data1")}, voters=["data1", "php1", "web1"],
+        super().__init__(self.ROLES, dict(self.LEASES), voters=["data1", "php1", "web1"],
                          options=f"lease = 3s\nphp-version = {PHP_VERSION}\n{options}")
         self.sites = sites
 
@@ -77,7 +80,7 @@ class ProcessCluster(LeaseCluster):
         return services
 
     def start(self, *names):
-        for name in names or NODES:
+        for name in names or self.nodes:
             self.start_more = "log gossip monitor metrics@%{metrics-port} %{syslog} " + SERVICES[NODES[name]]
             self.secrets = f"database-key = {'B' * 42}A=\n" * (NODES[name] != "web") + self.data_secrets * (NODES[name] == "data")
             super().start(name)

@@ -12,7 +12,7 @@ import urllib.parse
 
 import pytest
 
-from process_cluster import NODES, ProcessCluster, pytestmark  # noqa: F401
+from process_cluster import ProcessCluster, pytestmark  # noqa: F401
 from supervised import BINARY, TOP, wait_for
 from test_manual import FENCE
 
@@ -44,7 +44,7 @@ class Installed(ProcessCluster):
         return super().services(node) | {"operated": f"kind = group\nwants = operator {more}\n"}
 
     def connect(self):
-        (self.home / "host-keys").write_text("".join(self.do(name, "host-key").stdout for name in NODES))
+        (self.home / "host-keys").write_text("".join(self.do(name, "host-key").stdout for name in self.nodes))
         (self.home / "created.conf").write_text(self.cluster_file())
         self.type("supervisor cluster connect created.conf host-keys")
         (self.home / ".config/supervisor/clusters/hosting/ssh_config").write_text(f"IdentityFile {self.home}/key\n")

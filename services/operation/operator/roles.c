@@ -103,7 +103,7 @@ enum operator_role operator_role_needed(char *const word[])
 	if (strcmp(word[0], "run") == 0)
 		return OPERATOR_ADMIN; /* its options are the script's */
 	for (char *const *at = word; *at; at++)
-		if (is_listed("--exec --cluster", *at))
+		if (is_listed("--exec --cluster --problems", *at))
 			return OPERATOR_NOBODY;
 	for (; row && verb_is(row, word[0]); row++)
 		if ((row->role == VERB_READ || row->role == VERB_OPERATE) && matches(row, word))

@@ -1,4 +1,4 @@
-/* supervisor site list | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
+/* supervisor site list [--problems] | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -20,6 +20,7 @@
 #include "src/base/log.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
+#include "src/cli/commands.h"
 #include "src/cli/view.h"
 #include "src/clusterfile/current.h"
 #include "src/syntax/host.h"
@@ -231,6 +232,7 @@ static void print_json(const struct cluster *cluster)
 		json_number(&first, "user", site->user);
 		json_string(&first, "address", site->address->name);
 		json_bool(&first, "database", database_site(site)->enabled);
+		json_bool(&first, "suspended", site->suspended);
 		json_close(&first, '}');
 	}
 	json_close(&first, ']');
@@ -277,7 +279,7 @@ int cmd_site(int argc, char **argv)
 		return EXIT_USAGE;
 	const char *action = options.argument[0];
 	if (strcmp(action, "list") == 0 && options.arguments == 1)
-		return list_sites(&options);
+		return options.problems ? cmd_client(argc, argv) : list_sites(&options);
 	if (strcmp(action, "add") == 0 && options.arguments >= 2)
 		return add_and_wait(&options);
 	if (strcmp(action, "remove") == 0 && options.arguments == 2)

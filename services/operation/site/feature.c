@@ -91,6 +91,9 @@ static const struct key top_keys[] = {
 
 static const struct verb verbs[] = {
 	{"site", cmd_site, "list", "list the sites", .role = VERB_READ, .node = "any"},
+	{"site", cmd_site, "list --problems", "list each problem of each site", .role = VERB_LOCAL},
+	{"site", cmd_client, "show SITE", "show where a site runs, and what is wrong with it",
+	 .role = VERB_LOCAL},
 	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
