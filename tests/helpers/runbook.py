@@ -80,6 +80,7 @@ class Runbook:
 
     def stop(self) -> None:
         assert not self.has_firewall or SITE in self.type(" --to ")
+        self.wait_for("the problem", lambda: "runaway" in self.do(f"site show {SITE}"))
         assert re.search(r"(?m)^php\d: +php-cgi +\d+ +\d+ [RD] ", self.type(" ps "))
         self.wait_for("the suspension", lambda: self.get("/about.txt")[0] == 503 and not self.do(f"ps {SITE}"))
         assert "is suspended" in self.do(f"run {SITE} -- php index.php 2>&1 || true")
