@@ -181,8 +181,11 @@ static void an_address_leaves_while_messages_are_sent(void **state)
 	static struct cluster_share site = {.name = "a.example", .address = &address};
 	static struct key_values settings;
 	static const struct cluster cluster = {.settings = &settings};
-	const struct turn turn = {
-		.cluster = &cluster, .site = &site, .attempts = 9, .journal = -1, .stop = -1};
+	const struct turn turn = {.cluster = &cluster,
+				  .site = &site,
+				  .attempts = 9,
+				  .journal = STDERR_FILENO,
+				  .stop = -1};
 	char root[] = "/tmp/test-mail-XXXXXX", command[64];
 
 	(void)state;

@@ -40,7 +40,7 @@ static bool compare_release(struct packages *packages, const char *archive, cons
 	char *const xz[] = {"/usr/bin/xz", "--decompress", "--memlimit=32MiB", NULL};
 	pid_t fetcher = -1, unpacker = -1;
 
-	snprintf(url, sizeof(url), "%s/dists/%s-security/main/binary-amd64/Packages.xz", archive,
+	snprintf(url, sizeof(url), "%s/dists/%.64s-security/main/binary-amd64/Packages.xz", archive,
 		 release);
 	const int packed = subprocess_open(&(struct subprocess){.argv = curl}, &fetcher);
 	const int plain =
