@@ -201,6 +201,15 @@ def test_an_alarm_that_stops_the_sites_is_critical(h, alarm, level):
         assert level_of(h, alarm) == level
 
 
+@pytest.mark.parametrize("alarm, words, level", [
+    ("tunnel: no packets reach data1. Check", "no web node reaches data1", "critical"),
+    ("errors: " + "; ".join(QUIET[:160]), "160 sites", "critical"), ("errors: " + "; ".join(QUIET[:140]), "140 sites", "warning")],
+    ids=["tunnel", "most", "some"])
+def test_what_a_web_node_sees_of_an_outage_is_critical(h, alarm, words, level):
+    with service_on(h, "web1", "alarm", says(h, alarm)):
+        assert level_of(h, words) == level
+
+
 def test_a_holder_whose_server_fails_is_critical_and_another_node_is_not(h):
     """With both data nodes read-only and MariaDB failed, `status` said WARNING."""
     for node, level in (("web1", "warning"), ("data1", "critical")):

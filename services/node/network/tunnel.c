@@ -17,6 +17,7 @@
 #include "src/base/loop.h"
 #include "src/base/random.h"
 #include "src/cli/client.h"
+#include "src/worker/alarms.h"
 
 #define ROUND_MS	1000
 #define FIRST_ROUNDS_MS 250   /* until the tunnel is ready */
@@ -37,8 +38,7 @@ struct tunnel {
 	uint64_t round_ms;
 	uint32_t mtu, rounds;
 	int probes, signals;
-	bool ready, degraded;
-	char alarm[256];
+	bool ready;
 };
 
 /* The smallest of the routes to the other nodes; 0: there is no route yet. */
@@ -167,20 +167,19 @@ static void ask_gossip(struct tunnel *tunnel)
 
 /* `cards` has ended, and so cannot keep an alarm raised. This process is in the tunnel's network
  * namespace, but /sys shows the node's. */
-static void report_missing_card(const struct worker_context *context, char *alarm, size_t bytes)
+static void report_missing_card(const struct worker_context *context)
 {
 	char path[32];
 
 	for (size_t i = 0; i < network_node(context->cluster, context->self)->cards.count; i++) {
 		snprintf(path, sizeof(path), "/sys/class/net/%s", card_name(i));
 		if (access(path, F_OK) < 0 && errno == ENOENT)
-			snprintf(alarm, bytes, "card: %s: " CARD_MISSING, card_name(i));
+			alarm_add("card", NULL, "%s: " CARD_MISSING, card_name(i));
 	}
 }
 
 static void end_round(struct tunnel *tunnel)
 {
-	char alarm[sizeof(tunnel->alarm)] = "";
 	const uint32_t mtu = tunnel->mtu;
 	const size_t count = tunnel->wireguard.peer_count;
 
@@ -190,18 +189,14 @@ static void end_round(struct tunnel *tunnel)
 	const bool degraded = paths_miss_a_role(tunnel->path, count, tunnel->context.self->role);
 	if (tunnel->mtu != mtu)
 		wireguard_set_mtu(&tunnel->wireguard, tunnel->mtu);
-	report_missing_card(&tunnel->context, alarm, sizeof(alarm));
+	report_missing_card(&tunnel->context);
 	for (size_t i = 0; i < count; i++)
 		if (path_is_broken(&tunnel->path[i]))
-			snprintf(alarm, sizeof(alarm),
-				 "tunnel: %s packets reach %s. Check the provider's firewall and "
-				 "MTU",
-				 tunnel->path[i].blocked ? "no" : "only small",
-				 tunnel->wireguard.peer[i]->name);
-	if (strcmp(alarm, tunnel->alarm) != 0 || degraded != tunnel->degraded)
-		worker_alarm(alarm, degraded);
-	tunnel->degraded = degraded;
-	memcpy(tunnel->alarm, alarm, sizeof(alarm));
+			alarm_add("tunnel", NULL,
+				  "%s packets reach %s. Check the provider's firewall and MTU",
+				  tunnel->path[i].blocked ? "no" : "only small",
+				  tunnel->wireguard.peer[i]->name);
+	alarms_raise(degraded);
 	/* The next process does not become ready while this lasts, so the node is not ready. */
 	if (verdict == PATHS_BROKEN && tunnel->ready)
 		fatalx("full-size packets do not reach most nodes");
