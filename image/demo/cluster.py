@@ -79,7 +79,7 @@ def wants_database(sites):
     return any(DATABASE in share.lines for share in sites)
 
 
-def cluster_file(keys, sites, php_version=None, top=(), tunnel=None):
+def cluster_file(keys, sites, php_version=None, top=(), tunnel=None, earlier=None):
     """The text of cluster.conf; keys: node name -> public key, the host's as well if it is a member. `tunnel`: node name -> its lines for
     the tunnel. Without it the cluster is a plain one."""
     network = production.NETWORK if tunnel else NETWORK
@@ -88,7 +88,7 @@ def cluster_file(keys, sites, php_version=None, top=(), tunnel=None):
     lines += ["database = db"] if wants_database(sites) else []
     lines += [f"php-version = {php_version}"] if php_version and "php-version" not in OPTIONS else []
     lines += [*top, *OPTIONS.splitlines()]
-    lines = production.top_lines(lines) if tunnel else lines
+    lines = production.top_lines(lines, earlier) if tunnel else lines
     for name, (role, number) in NODES.items():
         lines += ["", f"[node {name}]", f"role = {role}", f"address = {network}.{number}/24", f"key = {keys[name]}"]
         lines += tunnel[name] if tunnel else []
@@ -316,7 +316,8 @@ class Cluster:
         tunnel = None if self.plain else {name: production.node_lines(f"{NETWORK}.{number}", pathlib.Path(self.state.cluster, f"{name}.conf"))
                                           for name, (_, number) in NODES.items()}
         text = cluster_file(keys, self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            self.access.cluster_lines(), tunnel) + small_sites(len(self.shares), self.count, self.database)
+                            self.access.cluster_lines(), tunnel, self._earlier_file())
+        text += small_sites(len(self.shares), self.count, self.database)
         changed = self._write_cluster_file(text)
         self._check_config()
         for name, (role, _) in NODES.items():

@@ -23,8 +23,11 @@ def missing(lines: Iterable[str], settings: dict[str, str]) -> list[str]:
     return [f"{key} = {value}" for key, value in settings.items() if key not in given]
 
 
-def top_lines(lines: list[str]) -> list[str]:
-    return [*lines, *missing(lines, OF_CLUSTER | OF_SITES | {"updates": "none"})]  # the demo contacts nobody
+def top_lines(lines: list[str], earlier: str | None) -> list[str]:
+    """A stored demo gets no key that is newer than its `earlier` file: a changed file would replace the applied settings."""
+    settings = OF_CLUSTER | OF_SITES | {"updates": "none"}  # the demo contacts nobody
+    newer = [] if earlier is None else missing(earlier.partition("\n[")[0].splitlines(), settings)
+    return [*lines, *(line for line in missing(lines, settings) if line not in newer)]
 
 
 def site_lines(lines: tuple[str, ...]) -> list[str]:

@@ -616,7 +616,7 @@ def test_the_sample_sites_of_a_new_demo_never_rest_and_a_stored_demo_keeps_its_f
 
     new = prepared()
     assert new.count("\nidle-stop = never") == 2 and "\nidle-stop = 15m" in new and prepared() == new
-    stored = new.replace(recipe.NAMES_DATA_NODE + "\n", "")
+    stored = new.replace(recipe.NAMES_DATA_NODE + "\n", "").replace("port-25 = closed\n", "")
     (demo.state / "cluster/cluster.conf").write_text(stored)
     assert prepared() == stored != new
 

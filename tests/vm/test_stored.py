@@ -192,6 +192,20 @@ def test_format_6_becomes_format_7_with_the_sites_online(monkeypatch):
                 wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site)[1].split() == words.split())
 
 
+def test_format_8_keeps_files_settings_and_rows(monkeypatch):
+    monkeypatch.setenv("DEMO_OPTIONS", "")
+    with unpacked(8, plain=False) as cluster:
+        cluster.up("--database")
+        cluster.wait_home(600)
+        for site in ("a.example", "moved.example"):
+            for path, words in (("/note.txt", "stored-by-3caf2431"), ("/copies.php", "539c6e74 539c6e74 54eb80d0"),
+                                ("/sql.php?q=SELECT COUNT(*), SUM(id) FROM orders", "800 320400")):
+                wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site)[1].split() == words.split(), 600)
+        assert cluster.get("/old.php", "moved.example")[1].split() == ["70", "2485"]
+        assert cluster.get("/gone", "moved.example")[0] in (301, 302)
+        was_not_copied_anew(cluster)
+
+
 def test_format_8_serves_after_reflinks_have_damaged_it(monkeypatch):
     """test_reflinks.py tells how these disks were damaged. On 3caf2431 both data nodes turn read-only."""
     monkeypatch.setenv("DEMO_OPTIONS", "")
