@@ -10,7 +10,7 @@
 
 APLOG_USE_MODULE(site);
 
-const char *site_directory, *site_php_socket;
+const char *site_directory, *site_php_socket, *site_old_path;
 
 struct call *call_of(const conn_rec *connection)
 {
@@ -133,6 +133,7 @@ static void register_hooks(apr_pool_t *pool)
 	fastcgi_register();
 	guard_register();
 	caching_register();
+	old_host_register();
 }
 
 static const char *set_text(cmd_parms *command, void *directory, const char *value)
@@ -143,6 +144,7 @@ static const char *set_text(cmd_parms *command, void *directory, const char *val
 
 static const command_rec commands[] = {
 	AP_INIT_TAKE1("SiteDirectory", set_text, &site_directory, RSRC_CONF, "the site's top"),
+	AP_INIT_TAKE1("SiteOldPath", set_text, &site_old_path, RSRC_CONF, "the key old-path"),
 	AP_INIT_TAKE1("SitePHP", set_text, &site_php_socket, RSRC_CONF, "the socket of php-fpm"),
 	{0},
 };

@@ -9,6 +9,7 @@
 #define HIDDEN "/\\.(?!well-known(/|$))"
 #define ASSET  "\\.(css|m?js|map|html?|png|jpe?g|gif|svg|webp|avif|ico|pdf|woff2?)$"
 #define BACKUP "bak|backup|old|orig|save|swp|tmp|dist|copy|txt|gz|zip"
+#define OF_PHP "/(error_log|php\\.ini)$"
 #define PHP_IN_NAME \
 	"\\.(php(s|" BACKUP ")?|pht|phtml)(?![a-z])[^/]*$|\\.inc([^a-z/]+(" BACKUP "))?[^a-z/]*$"
 /* What other hosts call PHP: application/x-httpd-ea-php82, proxy:unix:/run/fpm.sock|fcgi://… */
@@ -28,8 +29,7 @@ static bool matches(const ap_regex_t *pattern, const char *text)
 	return !pattern || ap_regexec(pattern, text, 0, NULL, 0) != AP_REG_NOMATCH;
 }
 
-/* The rest of the path; NULL: it is elsewhere. */
-static const char *below(const char *folder, const char *path)
+const char *path_below(const char *folder, const char *path)
 {
 	const size_t length = strlen(folder);
 
@@ -49,11 +49,11 @@ static bool locate(request_rec *r, struct paths *file)
 	char *real = apr_palloc(r->pool, PATH_MAX), root[PATH_MAX];
 
 	if (!realpath(r->filename, real) || !realpath(ap_document_root(r), root) ||
-	    !below(site_directory, real))
+	    !path_below(site_directory, real))
 		return false;
 	file->real = real;
-	file->stored = below(below(root, real) ? root : site_directory, real);
-	file->named = below(ap_document_root(r), r->filename);
+	file->stored = path_below(path_below(root, real) ? root : site_directory, real);
+	file->named = path_below(ap_document_root(r), r->filename);
 	if (!file->named)
 		file->named = file->stored;
 	return true;
@@ -157,7 +157,7 @@ static int guard(request_rec *r)
 	if (!locate(r, &file))
 		return refuse(r, "it is outside the site");
 	if (either_matches(hidden, &file) || is_listed(r, "SITE_CLOSED", &file))
-		return refuse(r, "it is a dot file, is closed, or needs a password");
+		return refuse(r, "it is hidden, is closed, or needs a password");
 	if (r->finfo.filetype != APR_DIR)
 		return choose_handler(r, &file);
 	r->handler = DIR_MAGIC_TYPE;
@@ -166,7 +166,7 @@ static int guard(request_rec *r)
 
 static void compile_patterns(apr_pool_t *pool, server_rec *server)
 {
-	hidden = compile(pool, HIDDEN);
+	hidden = compile(pool, HIDDEN "|" OF_PHP);
 	asset = compile(pool, ASSET);
 	php_in_name = compile(pool, PHP_IN_NAME);
 	php_handler = compile(pool, PHP_HANDLER);

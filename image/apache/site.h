@@ -24,6 +24,10 @@ struct call {
 };
 
 extern const char *site_directory, *site_php_socket;
+extern const char *site_old_path; /* NULL: none */
+
+/* The rest of the path; NULL: it is elsewhere. */
+const char *path_below(const char *folder, const char *path);
 
 struct call *call_of(const conn_rec *connection);
 /* "" if there is none. */
@@ -41,5 +45,6 @@ void php_export_values(request_rec *r);
 void fastcgi_register(void);
 void guard_register(void);
 void caching_register(void);
+void old_host_register(void);
 
 #endif

@@ -93,6 +93,35 @@ def test_denials_hold_for_files_and_go_by_the_clients_own_address(node):
     assert [node.enter(f"{path}/a.txt", who, host="a.example").status for who in ("", "ann:wrong", "ann:secret")] == [401, 401, 200]
 
 
+@pytest.mark.parametrize("host", ["a.example", "b.example"])
+def test_the_logs_and_settings_of_php_are_not_sent(node, host):
+    """cPanel denies them for the whole server, so no .htaccess does."""
+    names = ("error_log", "php.ini", "Error_Log", "error_log.html")
+    path = folder(node, "RewriteEngine On\nRewriteRule ^go$ error_log [L]", dict.fromkeys(names, "text"), host)
+    assert [get(node, f"{path}/{name}", host) for name in names] == [403, 403, 403, "text"]
+    assert get(node, f"{path}/go", host) == (403 if host == "a.example" else 404)
+
+
+@pytest.mark.parametrize("rules, expected", [
+    ("SSLOptions +StrictRequire\nSSLRequireSSL", [403, 200]), ("<IfModule mod_ssl.c>\nSSLRequireSSL\n</IfModule>\nSatisfy any", [403, 200]),
+    ('SSLRequireSSL\nSSLRequire %{HTTP_HOST} eq "a.example"', [403, 200]), ('SSLRequire %{HTTP_HOST} eq "www.a.example"', [200, 403]),
+    ("SSLRequireSSL\nAuthType Basic\nAuthName x\nRequire valid-user", [403, 401]), ("SSLVerifyClient require", [500, 500])])
+def test_a_folder_can_require_https(node, rules, expected):
+    path = folder(node, rules, {"below/.htaccess": "Options -Indexes", "below/a.txt": "text"}) + "/below/a.txt"
+    assert [node.ask(path, "a.example").status, node.enter(path, host="a.example").status] == expected
+
+
+def test_the_index_files_and_error_pages_of_cpanel_are_found(node):
+    def page(path):
+        return (response := node.ask(path, "d.example")).status, response.body.decode()
+
+    for name, text in {"404.shtml": 'no <!--#echo var="REDIRECT_URL" -->', "old/default.html": "default", "own/.htaccess": 'ErrorDocument 404 "own"',
+                       "shut/.htaccess": "Require all denied"}.items():
+        put(node, f"public/{name}", text, "d.example")
+    assert [page(path) for path in ("/old/", "/gone", "/own/gone")] == [(200, "default"), (404, "no /gone"), (404, "own")]
+    assert page("/shut/")[0] == 403 and "ErrorDocument" not in page("/shut/")[1]
+
+
 def test_a_misspelt_denial_closes_its_folder_and_is_in_the_log(node):
     assert get(node, folder(node, "Requier all denied") + "/a.txt") == 500
     logs(node, "apache", "Invalid command 'Requier'")

@@ -128,6 +128,8 @@ def test_pages_and_apache_have_the_old_path_of_their_own_site_alone():
         put(node, ".htpasswds/passwd", PASSWORDS)
         path = folder(node, "AuthType Basic\nAuthName x\nAuthUserFile /home/shop/www/.htpasswds/passwd\nRequire valid-user")
         assert node.enter(f"{path}/a.txt", "ann:secret", host="a.example").body == b"text"
+        path = folder(node, "RewriteEngine On\nRewriteRule ^go$ /home/shop/www/name.txt [L]")
+        assert get(node, f"{path}/go") == "a.example"
 
 
 @pytest.mark.parametrize("lines, expected", [
