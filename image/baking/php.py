@@ -17,10 +17,12 @@ from .image import LIBRARIES, Image
 
 USUAL_PRIORITY = "20"
 OF_SITE = "/usr/lib/php/site/php"  # the sandbox of a site with a shell replaces this link
-USUAL_PATHS = ["/usr/bin/php", "/usr/local/bin/php", *(path.format(version) for version in (74, *range(80, 86))
-               for path in ("/usr/local/bin/ea-php{}", "/opt/cpanel/ea-php{}/root/usr/bin/php"))]
-# cPanel writes these into .user.ini. The sandbox of a site with a shell leads them to its sessions.
-SESSION_PATHS = [f"/var/cpanel/php/sessions/{kind}-php{version}" for kind in ("ea", "alt") for version in (56, *range(70, 75), *range(80, 86))]
+OF_PANELS = (56, *range(70, 75), *range(80, 86))  # versions
+USUAL_PATHS = ["/usr/bin/php", "/usr/local/bin/php", *(path.format(version) for version in OF_PANELS
+               for path in ("/usr/local/bin/ea-php{}", "/opt/cpanel/ea-php{}/root/usr/bin/php", "/opt/alt/php{}/usr/bin/php"))]
+# cPanel and CloudLinux write these into .user.ini. The sandbox of a site with a shell leads them to its sessions.
+SESSION_PATHS = [path.format(version) for version in OF_PANELS
+                 for path in ("/var/cpanel/php/sessions/ea-php{}", "/var/cpanel/php/sessions/alt-php{}", "/opt/alt/php{}/var/lib/php/session")]
 # The sandbox of the pages refuses these, or they are for a terminal.
 LEFT_OUT = ("ffi", "readline", "shmop", "sysvmsg", "sysvsem", "sysvshm")
 

@@ -22,7 +22,8 @@ LINKS = 5
 TOOLS = """set -e; cd /home/ann; export MYSQL_PWD='%s'
 for host in localhost 127.0.0.1; do mysql --no-defaults --host=$host -u ann_wp -Nse 'SELECT COUNT(*) FROM wp_blogs' ann_wp; done
 mysqldump -u ann_wp ann_wp wp_blogs | grep -c /second/
-[ -f .sessions/sess_$(php -dsession.save_path=/var/cpanel/php/sessions/ea-php82 -r 'session_start(); echo session_id();') ]"""
+[ -f .sessions/sess_$(php -dsession.save_path=/var/cpanel/php/sessions/ea-php82 -r 'session_start(); echo session_id();') ]
+[ -f .sessions/sess_$(/opt/alt/php81/usr/bin/php -dsession.save_path=/opt/alt/php81/var/lib/php/session -r 'session_start(); echo session_id();') ]"""
 EXTENSIONS = """<?php $picture = new Imagick(); $picture->newImage(8, 8, 'red');
 foreach (['png', 'jpeg', 'webp'] as $format)
     { $picture->setImageFormat($format); echo getimagesizefromstring($picture->getImageBlob())['mime'], ' '; }
