@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct translation t = {.site = "a.example",
 				.main_user = "a_example",
 				.main_password = "secret",
+				.latin1 = true,
 				.users = {names, 2},
 				.private_databases = {names, 2}};
 
@@ -26,6 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (now < bytes || now != translate_packet_bytes(packet) ||
 		    (now == bytes && memcmp(packet, data, bytes) != 0))
 			abort();
+		translate_greeting(&t, packet);
 		free(packet);
 	}
 	return 0;

@@ -85,6 +85,17 @@ def test_the_old_login_works(h, host):
     assert [h.query(host=host, user="forum", name=name) for name in ("shop_wp", "Shop-forum")] == [NO_DATABASE, "live"]
 
 
+def test_a_site_can_keep_latin1_for_pages_that_choose_no_character_set(h):
+    which = "SELECT @@character_set_client"
+    assert h.query(which) == "utf8mb4"
+    h.change(r"databases = shop_wp", r"database-charset = latin1\n\g<0>")
+    for way in WAYS:
+        h.becomes("latin1", which, way=way)
+    assert h.query(f"SET NAMES utf8mb4; {which}") == h.query(which, site=B, password="other", name="shopXwp") == "utf8mb4"
+    h.change("database-charset = latin1\n", "")
+    h.becomes("utf8mb4", which)
+
+
 def test_a_neighbour_who_knows_the_password_gets_nothing(h):
     ways = {"localhost": NO_LOGIN, "127.0.0.1": NO_LOGIN, "": NO_LOGIN, "127.33.3.233:7789": NO_SERVER}
     assert {host: h.query(site=B, host=host) for host in ways} == ways

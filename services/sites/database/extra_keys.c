@@ -8,6 +8,7 @@
 #include "services/sites/database/credentials.h"
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
+#include "services/sites/database/relay.h"
 #include "src/clusterfile/site_keys.h"
 #include "src/syntax/values.h"
 
@@ -163,6 +164,10 @@ void extra_resolve(struct parser *parser)
 		site->enabled |= site->extra.count > 0;
 		total += site->extra.count;
 		check_users(parser, site);
+		if (site->latin1 && site->extra.count == 0)
+			config_report_add(
+				parser->report, parser->file, parser->entry_line[SECTION_SHARE][i],
+				"database-charset: found no key `databases` in this site");
 	}
 	if (total == 0)
 		return;
@@ -193,7 +198,7 @@ bool extra_read_relay(struct expansion *e)
 bool extra_read_relay_words(struct expansion *e)
 {
 	const struct database_site *site = database_site(e->site);
-	bool good = true;
+	bool good = !site->latin1 || variable_add(e, RELAY_LATIN1);
 
 	for (const struct extra_user *user = site->users; good && user; user = user->next)
 		good = variable_add(e, user->name);

@@ -21,7 +21,7 @@ struct extra_user {
 };
 
 struct database_site {
-	bool enabled, private_names;
+	bool enabled, private_names, latin1;
 	struct words extra; /* extra.h */
 	const struct extra_user *users;
 	struct database_limits limits;

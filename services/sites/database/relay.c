@@ -47,6 +47,18 @@ static bool pass_packet(struct translation *t, int client, int server)
 	return true;
 }
 
+static bool pass_greeting(const struct translation *t, int server, int client)
+{
+	if (socket_receive_all(server, block, PACKET_HEADER) <= 0)
+		return false;
+	const size_t bytes = translate_packet_bytes(block);
+	if (bytes > BLOCK_BYTES ||
+	    socket_receive_all(server, block + PACKET_HEADER, bytes - PACKET_HEADER) <= 0)
+		return false;
+	translate_greeting(t, block);
+	return socket_send_all(client, block, bytes);
+}
+
 /* In place of the server's greeting, so that the page shows the cause. */
 static void refuse(int client, const char *cause)
 {
@@ -72,10 +84,15 @@ static void relay(struct translation *t, int client, const struct sockaddr_in *a
 	setsockopt(server, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 	setsockopt(server, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	for (bool open = true; open && poll(wait, 2, -1) > 0;)
-		open = wait[0].revents ? pass_bytes(t, server, client)
-		       : t->compressed ? pass_bytes(t, client, server)
-				       : pass_packet(t, client, server);
+	for (bool open = true, greeted = false; open && poll(wait, 2, -1) > 0;)
+		if (wait[0].revents) {
+			open = greeted ? pass_bytes(t, server, client)
+				       : pass_greeting(t, server, client);
+			greeted = true;
+		} else {
+			open = t->compressed ? pass_bytes(t, client, server)
+					     : pass_packet(t, client, server);
+		}
 }
 
 static void accept_one(struct translation *t, int listener, const struct sockaddr_in *server)
@@ -111,7 +128,8 @@ int relay_serve(char **word, size_t count)
 		log_warnx("relay: expected SITE USER… -- DATABASE…, and the site's DB_ variables");
 		return 2;
 	}
-	t.users = (struct words){word + 1, dashes - 1};
+	t.latin1 = strcmp(word[1], RELAY_LATIN1) == 0;
+	t.users = (struct words){word + 1 + t.latin1, dashes - 1 - t.latin1};
 	t.private_databases = (struct words){word + dashes + 1, count - dashes - 1};
 	signal(SIGCHLD, SIG_IGN);
 	while (poll(wait, 2, -1) > 0)

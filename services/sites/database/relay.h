@@ -4,7 +4,9 @@
 
 #include <stddef.h>
 
-/* The words are SITE USER… -- PRIVATE-DATABASE…. Returns an exit code if it cannot start. */
+#define RELAY_LATIN1 "--latin1"
+
+/* The words: SITE [--latin1] USER… -- PRIVATE-DATABASE…. Returns an exit code if it cannot start. */
 int relay_serve(char **word, size_t count);
 
 #endif

@@ -9,6 +9,8 @@
 enum { WITH_DATABASE = 0x08, WITH_COMPRESSION = 0x20 }; /* first byte of the capabilities */
 enum { COM_INIT_DB = 0x02, COM_QUERY = 0x03, COM_CHANGE_USER = 0x11 };
 
+enum { GREETING = 10, LATIN1_SWEDISH_CI = 8 };
+
 struct cursor {
 	uint8_t *packet;
 	size_t at, end;
@@ -99,6 +101,16 @@ size_t translate_packet(struct translation *t, uint8_t *packet)
 	for (int i = 0; i < 3; i++)
 		packet[i] = (uint8_t)((c.end - PACKET_HEADER) >> 8 * i);
 	return c.end;
+}
+
+void translate_greeting(const struct translation *t, uint8_t *packet)
+{
+	struct cursor c = {packet, ARGUMENT, translate_packet_bytes(packet)};
+
+	pass_name(&c, "", &(struct words){0}); /* the server's version */
+	c.at += 16; /* its NUL, the connection's number, a challenge and capabilities */
+	if (t->latin1 && c.at < c.end && packet[PACKET_HEADER] == GREETING)
+		packet[c.at] = LATIN1_SWEDISH_CI;
 }
 
 void translate_error(const struct translation *t, uint8_t *bytes, size_t count)

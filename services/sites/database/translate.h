@@ -19,6 +19,7 @@
 struct translation {
 	const char *site, *main_user, *main_password;
 	struct words users, private_databases;
+	bool latin1;
 
 	/* Zero for a new connection. */
 	struct extra_name user; /* the last translated one */
@@ -30,6 +31,8 @@ struct translation {
 size_t translate_packet_bytes(const uint8_t header[PACKET_HEADER]);
 /* Changes a whole packet in place, and returns its new size. It may grow by TRANSLATE_GROWTH. */
 size_t translate_packet(struct translation *t, uint8_t *packet);
+/* Changes the server's whole first packet. PHP takes its character set, unless the page sets one. */
+void translate_greeting(const struct translation *t, uint8_t *packet);
 /* Hides the secret, if these bytes of the server are an error: pages show and log such messages. */
 void translate_error(const struct translation *t, uint8_t *bytes, size_t count);
 
