@@ -3,13 +3,13 @@
 import dataclasses
 import posixpath
 import re
-from collections.abc import Iterable
 
 from connection.clusters import ClientError
 
 HOST = re.compile(r"(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*")
 SQL_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*")
-NOTES_MAX, HOSTS_MAX, DATABASES_MAX = 200, 1000, 64
+ODD_SQL_NAME = re.compile(r"[\w.$+-]+", re.ASCII)  # what the old server allows
+NOTES_MAX, NOTES_OF_KIND_MAX, NEEDS_MAX, HOSTS_MAX, DATABASES_MAX = 1000, 100, 200, 1000, 64
 
 
 @dataclasses.dataclass
@@ -17,8 +17,8 @@ class Login:
     hash: str = ""
     patterns: list[str] = dataclasses.field(default_factory=list)  # of databases, as in GRANT
 
-    def among(self, databases: Iterable[str]) -> list[str]:
-        return [name for name in databases if any(is_like(name, pattern) for pattern in self.patterns)]
+    def among(self, old_names: dict[str, str]) -> list[str]:
+        return [name for name, old in old_names.items() if any(is_like(old, pattern) for pattern in self.patterns)]
 
 
 @dataclasses.dataclass
@@ -27,42 +27,89 @@ class Account:
     home: str = ""
     roots: dict[str, str] = dataclasses.field(default_factory=dict)  # by host name, from the top of the home
     php: str = ""
+    php_versions: set[str] = dataclasses.field(default_factory=set)  # of all its names and folders
     extensions: set[str] = dataclasses.field(default_factory=set)
+    ini: dict[str, str] = dataclasses.field(default_factory=dict)  # for the key `php`
+    limits: dict[str, int] = dataclasses.field(default_factory=dict)  # bytes, for the keys `memory` and `upload`
+    https_only: bool = False
+    latin1: bool = False  # the default of its database server
     quota: int = 0  # bytes; 0: none
     suspended: bool = False
     files: int = 0
     file_bytes: int = 0
     databases: dict[str, int] = dataclasses.field(default_factory=dict)  # with their bytes
+    old_names: dict[str, str] = dataclasses.field(default_factory=dict)  # of its databases
     logins: dict[str, Login] = dataclasses.field(default_factory=dict)
     cron: list[str] = dataclasses.field(default_factory=list)
     ssh_keys: list[str] = dataclasses.field(default_factory=list)
     certificate: bytes = b""
+    ruled: list[str] = dataclasses.field(default_factory=list)  # folders with a .htaccess, from the top of the home
+    needs: dict[tuple[str, str], str] = dataclasses.field(default_factory=dict)
     not_moved: list[str] = dataclasses.field(default_factory=list)
+    lost: list[str] = dataclasses.field(default_factory=list)  # those of not_moved without which the site cannot work
+    kinds: dict[str, set[str]] = dataclasses.field(default_factory=dict)  # not_moved, by the first two words
 
     def leave(self, text: str) -> None:
+        """Thousands of mailboxes must hide nothing else."""
+        line = one_line(text)
+        kind = " ".join(line.split()[:2])
         if len(self.not_moved) >= NOTES_MAX:
-            text = f"more than these {NOTES_MAX} things"
-        if (line := re.sub(r"\s", " ", text)[:400]) not in self.not_moved:
+            kind, line = "", f"more than these {NOTES_MAX} things"
+        elif len(self.kinds.get(kind, ())) >= NOTES_OF_KIND_MAX and line not in self.kinds[kind]:
+            line = f"{kind} …: more than these {NOTES_OF_KIND_MAX}"
+        if line not in self.kinds.setdefault(kind, set()):
+            self.kinds[kind].add(line)
             self.not_moved.append(line)
+
+    def lose(self, text: str) -> None:
+        if (line := one_line(text)) not in self.lost and len(self.lost) < NOTES_MAX:
+            self.not_moved.insert(len(self.lost), line)
+            self.lost.append(line)
+
+    def need(self, kind: str, name: str, note: str) -> None:
+        """An extension, a program, a file or a folder. The report has the note if the new site lacks it."""
+        if len(self.needs) < NEEDS_MAX:
+            self.needs.setdefault((kind, name[:1000]), one_line(note))
+        elif (kind, name) not in self.needs:
+            self.leave(f"not checked: {note}")
+
+    def is_in_home(self, path: str) -> bool:
+        return (posixpath.normpath(path) + "/").startswith(self.home + "/")
+
+    def is_served(self, path: str) -> bool:
+        """`path` is from the top of the home."""
+        return any(f"/{path}/".startswith(root.rstrip("/") + "/") for root in set(self.roots.values()))
 
     def add_root(self, host: str, path: str) -> None:
         path = posixpath.normpath(path)
-        if not (path + "/").startswith(self.home + "/") or not re.fullmatch(r'[^"\\]+', path) or not path.isprintable():
+        if not self.is_in_home(path) or not re.fullmatch(r'[^"\\]+', path) or not path.isprintable():
             raise ClientError(f"{host}: found the document root {path!r}, expected a folder in {self.home}")
         self.roots[host] = path.removeprefix(self.home) or "/"
         if len(self.roots) > HOSTS_MAX:
             raise ClientError(f"found more than {HOSTS_MAX} host names")
 
-    def add_database(self, name: str, size: int) -> None:
-        self.databases[checked(SQL_NAME, name, "the name of a database")] = size
+    def add_database(self, old: str, size: int) -> None:
+        name = re.sub(r"^[_-]", r"db\g<0>", re.sub(r"[.$+]", "_", checked(ODD_SQL_NAME, old, "the name of a database")))
+        if self.old_names.setdefault(name, old) != old:
+            raise ClientError(f"found the databases {old} and {self.old_names[name]}, which would both be {name}")
+        if name != old:
+            self.lose(f"THE NAME of the database {old}: write {name} into the site's settings")
+        self.databases[name] = size
         if len(self.databases) > DATABASES_MAX:
             raise ClientError(f"found more than {DATABASES_MAX} databases")
 
+    def take_charset(self, charset: str) -> None:
+        """The old server's default, which a page gets that chooses none."""
+        if charset == "latin1":
+            self.latin1 = True
+        elif not charset.startswith("utf8"):
+            self.leave(f"the character set {charset}: a page that chooses none now gets utf8mb4")
+
     def read_crontab(self, text: str) -> None:
         for line in (line.replace("\t", " ").strip() for line in text.split("\n")):
-            if not line or re.match(r"#|SHELL *=", line):
+            if not line or re.match(r"#|SHELL *= *[\"']?[\w/]*/(jailshell|noshell|bash|sh)\b", line):
                 continue
-            if line.isprintable() and not line.endswith("\\"):
+            if line.isprintable() and not line.endswith("\\") and not re.match(r"SHELL *=", line):
                 self.cron.append(line)
             else:
                 self.leave(f"the cron line {line!r}")
@@ -80,7 +127,7 @@ class Account:
         for line in text.split("\n"):
             if not (who := re.search(r"(?i)(?:TO|USER|EXISTS) ['`]([^'`]*)['`]@['`]([^'`]*)", line[:2000])) or line.startswith("--"):
                 continue
-            login = self.logins.setdefault(checked(SQL_NAME, who[1], "the name of a database user"), Login())
+            login = self.logins.setdefault(checked(ODD_SQL_NAME, who[1], "the name of a database user"), Login())
             if (found := re.search(r"'(\*[0-9A-Fa-f]{40})'", line)) and (who[2] == "localhost" or not login.hash):
                 login.hash = found[1]
             if "%" in who[2]:
@@ -98,6 +145,15 @@ class Account:
             self.logins[user].patterns.append(pattern)
         if not privileges.startswith("ALL"):
             self.leave(f"the limited privileges of {user} on {scope}: it gets all of them")
+
+
+def one_line(text: str) -> str:
+    return re.sub(r"\s", " ", text[:400])
+
+
+def size_of(text: str) -> int:
+    found = re.match(r"(?ai)(\d{1,18}(?:\.\d+)?) ?([KMGT]?)", text)
+    return int(float(found[1]) * 1024 ** " KMGT".index(found[2].upper() or " ")) if found else 0
 
 
 def is_like(name: str, pattern: str) -> bool:

@@ -1,4 +1,7 @@
-"""A cPanel archive as the source of `site import`. The format is that of cPanel's "Backup Tarball Contents"."""
+"""A cPanel archive as the source of `site import`. The format is that of cPanel's "Backup Tarball Contents".
+
+Each file and each setting is used, or is in a list of harmless ones, or gets a note. So an unknown one gets a note.
+"""
 
 import contextlib
 import itertools
@@ -8,10 +11,12 @@ import posixpath
 import re
 from collections.abc import Collection, Iterable, Iterator
 
+import importer.code
 import importer.files
 import importer.tar
+import importer.tasks
 from connection.clusters import ClientError
-from importer.account import SQL_NAME, Account, Login, checked, host_name
+from importer.account import HOST, ODD_SQL_NAME, Account, Login, checked, host_name
 from importer.tar import Entry
 
 HOME = "homedir/"
@@ -22,16 +27,33 @@ DUMP = re.compile(r"mysql/(?!(?:roundcube|horde)\.sql)([^/]+)\.sql")
 NOT_HOSTED = {r"psql/(.+?)(\.tar)?": "the PostgreSQL database {}", r"mm/([^/]+)/.+": "the mailing list {}",
               r"mysql/(roundcube|horde)\.sql": "the webmail data of {}", r"homedir/mail/([^/.][^/]*/[^/]+)/(cur|new)/.+": "the mailbox {}",
               r"homedir/mail/(cur|new)/.+": "the account's own mailbox", r"homedir/(.*cgi-bin)/[^.].*": "the CGI scripts in {}: only PHP runs",
-              r"logs/(.+)": "the old access logs", r"resellerconfig/(.+)": "the reseller's settings"}
-USES = {"imagick": b"Imagick(", "soap": b"SoapClient(", "gmp": b"gmp_init("}
+              r"logs/(.+)": "the old access logs", r"(reseller\w+|customizations)/.+": "the reseller's settings",
+              r"(mma|mms)/.+": "the archives of mailing lists", r"(vad|vf)/.+": "the mail filters and domain aliases",
+              r"httpfiles/(.+)": "the Apache directives of the virtual host in {}", r"(domainkeys)/.+": "the DKIM keys",
+              r"dnssec_keys/([^/]+)/.+": "the DNSSEC keys of {}", r"(ccs)/.+": "the calendars and contacts",
+              r"ssl(certs|keys)/.+": "the certificates in sslcerts", r"(psql)_\w+\.sql": "the users of PostgreSQL"}
+# The panel's logins, looks and statistics, and copies of what userdata and cp say.
+HARMLESS = re.compile(r"(authnlinks|bandwidth|bandwidth_db|counters|ips|locale|meta|mysql-timestamps|ssl|suspended|suspendinfo|userconfig)/.*"
+                      r"|addons|autossl\.json|bandwidth_db[\w.]*json|digestshadow|has_sslstorage|mysql_host_notes\.json|nobodyfiles|pds|proftpdpasswd"
+                      r"|packaged_in_version|quota|sds2?|shadow|shell|version|webcalls\.json|userdata/(cache(\.json|\.stor)?|scope|[^/]+\.cache)"
+                      r"|mysql/(roundcube|horde)\.create", re.DOTALL)
+MAIN_KEYS = re.compile(r"main_domain|(addon|parked|sub)_domains|cp_php_magic_include_path\.conf")
+VHOST_KEYS = re.compile(r"documentroot|homedir|phpversion|serveralias|ssl_redirect"  # the others are harmless
+                        r"|customlog|errorlog|group|hascgi|ifmodule\w+|ip|ipv6|log_servername|no_cache_update|owner|phpopenbasedirprotect|port"
+                        r"|scriptalias|secruleengineoff|serveradmin|servername|ssl|ssl\w+file|usecanonicalname|user|userdirprotect")
+POOL_KEYS = re.compile(r"_is_present|pm(_\w+)?")
+USER_KEYS = re.compile(r"DISK_BLOCK_LIMIT|SUSPEND\w+|BWLIMIT"  # likewise
+                       r"|X?DNS\d*|MAX[A-Z_]+|HAS[A-Z]+|CONTACT\w+|FEATURE[\w-]+|(LEGACY_)?BACKUP|CREATED_IN_VERSION|DBOWNER|DEMO|HOMEDIRLINKS"
+                       r"|INITIAL_SERVER_ENV_TYPE|IP|LANG|LOCALE|MAILBOX_FORMAT|MTIME|MXCHECK-.*|OWNER|PLAN|PUSHBULLET\w+|RS|SSL_DEFAULT_KEY_TYPE"
+                       r"|STARTDATE|TRANSFERRED_OR_RESTORED|USER|UTF8MAILBOX|UUID\w*|_PACKAGE_EXTENSIONS|__\w+|notify_\w+")
 
 
 def read_yaml(text: str) -> dict[str, list[str]]:
     """As much as these files need: for each top key, its value or the lines below it, without quotes."""
     found: dict[str, list[str]] = {}
     values: list[str] = []
-    for line in re.sub("['\"]", "", text).splitlines():
-        if top := re.match(r"(\w+):(.*)", line):
+    for line in re.sub("['\"]", "", re.sub(r"(?m)^#.*", "", text)).splitlines():
+        if top := re.match(r"([^\s#:-][^:]*):(.*)", line):
             values, line = found.setdefault(top[1], []), top[2]
         if (value := line.strip().removeprefix("- ")) not in ("", "[]", "{}", "~", "---", "..."):
             values.append(value)
@@ -42,26 +64,88 @@ def in_folder(settings: dict[str, str], folder: str) -> dict[str, str]:
     return {path.partition("/")[2]: text for path, text in settings.items() if path.startswith(folder + "/")}
 
 
-def read_domains(account: Account, settings: dict[str, str]) -> None:
+def name_others(account: Account, path: str, keys: Iterable[str], known: re.Pattern[str]) -> None:
+    if others := [key for key in keys if not known.fullmatch(key)]:
+        account.leave(f"the settings in {path}: {', '.join(others)}")
+
+
+def first_values(text: str) -> dict[str, str]:
+    return {key: values[0] for key, values in read_yaml(text).items() if values}
+
+
+def read_domains(account: Account, settings: dict[str, str]) -> list[str]:
+    """Returns the virtual hosts."""
     main = read_yaml(settings.get("userdata/main", ""))
     if not main.get("main_domain"):
         raise ClientError("found no main_domain in userdata/main, expected an archive of a whole cPanel account")
+    name_others(account, "userdata/main", main, MAIN_KEYS)
     account.name = host_name(main["main_domain"][0])
     addons = {name.strip(): vhost.strip() for name, _, vhost in (line.partition(":") for line in main.get("addon_domains", []))}
-    domains = {name: account.name for name in main.get("parked_domains", [])} | addons
-    vhosts = {name: name for name in (account.name, *main.get("sub_domains", []))} | domains
-    vhosts |= {f"www.{name}": vhost for name, vhost in domains.items() if not name.startswith(("*", "www."))}
+    vhosts = {name: name for name in (account.name, *main.get("sub_domains", []))}
+    vhosts |= {name: account.name for name in main.get("parked_domains", [])} | addons
+    files = {vhost: first_values(settings.get(f"userdata/{vhost}", "")) for vhost in vhosts.values()}
+    for name, vhost in list(vhosts.items()):
+        if not name.startswith(("*", "www.")) and name != account.name:
+            vhosts.setdefault(f"www.{name}", vhost)
+    for vhost, own in files.items():
+        # mail.NAME must go on leading to the mail server. Every site has www.NAME.
+        for alias in own.get("serveralias", "").split():
+            if not alias.startswith(("mail.", "_wildcard_.")) and alias != f"www.{account.name}":
+                vhosts.setdefault(alias, vhost)
     for name, vhost in vhosts.items():
-        own = {key: values[0] for key, values in read_yaml(settings.get(f"userdata/{vhost}", "")).items() if values}
-        if "documentroot" not in own:
+        if "documentroot" not in (own := files[vhost]):
             raise ClientError(f"found no documentroot in {'userdata/' + vhost!r}")
         home = posixpath.normpath(own.get("homedir") or settings.get("homedir_paths", "").partition("\n")[0])
         account.home = account.home or checked(re.compile(r"(?a)(/[\w.-]+){2,}"), home, "a home such as /home/shop")
-        account.add_root(host_name(name), own["documentroot"])
-        version = re.sub(r"(?a).*php(\d)(\d)$|.*", r"\1.\2", own.get("phpversion", "")[:30], count=1).strip(".")
-        account.php = account.php or version
-        if version not in ("", account.php):
-            account.leave(f"PHP {version} for {vhost}: all names of a site have one version")
+        if "_" not in name or not HOST.fullmatch(name[:254].lower().replace("_", "x")):
+            account.add_root(host_name(name), own["documentroot"])
+        elif not name.startswith("www."):
+            account.lose(f"THE HOST NAME {name}: the cluster refuses `_`. Give {own['documentroot']} another name by `host-root`")
+    return list(files)
+
+
+def read_pool(account: Account, path: str, text: str, is_main: bool) -> None:
+    """A value is plain, or is {name: …, value: …}."""
+    keys, values = read_yaml(text), {}
+    for key in list(keys):
+        if found := re.fullmatch(r"php_(?:admin_)?(?:value|flag)_(\w+)", key):
+            whole = ", ".join(keys.pop(key))
+            name, value = re.search(r"\[([\w.]+)\]", whole), re.search(r"\bvalue: *([^,}]*)", whole)
+            values[name[1] if name else found[1]] = (value[1] if value else whole).strip()
+    importer.code.take_settings(account, path, values, is_main)
+    name_others(account, path, keys, POOL_KEYS)
+
+
+def read_vhosts(account: Account, settings: dict[str, str], vhosts: list[str]) -> None:
+    unread, forced = {f"userdata/{name}" for name in in_folder(settings, "userdata")} - {"userdata/main"}, []
+    for vhost in vhosts:
+        plain, secure, pool = paths = [f"userdata/{vhost}{ending}" for ending in ("", "_SSL", ".php-fpm.yaml")]
+        unread -= set(paths)
+        own = first_values(settings.get(secure, "")) | first_values(settings[plain])
+        name_others(account, plain, own, VHOST_KEYS)
+        read_pool(account, pool, settings.get(pool, ""), vhost == account.name)
+        forced += [vhost] * (own.get("ssl_redirect") == "1")
+        importer.code.take_version(account, own.get("phpversion", ""), vhost)
+    account.https_only = forced == vhosts
+    if forced and not account.https_only:
+        account.leave(f"the redirect to HTTPS of {', '.join(forced)}: `https = redirect` would hold for all names of the site")
+    for path in sorted(unread):
+        account.leave(f"the unknown file {path}")
+
+
+def read_databases(account: Account, settings: dict[str, str]) -> dict[str, str]:
+    """Returns their character sets. cPanel creates a database with its server's default, and only warns if a dump fails."""
+    charsets = {name.removesuffix(".create"): " ".join(re.findall(r"(?a)(?:CHARACTER SET|COLLATE) \w+", text)[:2])
+                for name, text in in_folder(settings, "mysql").items()}
+    for name, charset in charsets.items():
+        if name not in account.old_names.values():
+            account.add_database(name, 0)
+            account.lose(f"THE TABLES of {name}: the archive has no dump of them")
+        if found := re.match(r"CHARACTER SET (\w+)", charset):
+            account.take_charset(found[1])
+    if account.latin1:
+        account.leave("the old server's character set, which is in no archive: latin1 is assumed. See `database-charset`")
+    return charsets
 
 
 def read_hashes(account: Account, text: str) -> None:
@@ -72,7 +156,7 @@ def read_hashes(account: Account, text: str) -> None:
                 with contextlib.suppress(ValueError):
                     stored = bytes.fromhex(stored).decode()
                 if re.fullmatch(r"\*[0-9A-Fa-f]{40}", stored):
-                    account.logins.setdefault(checked(SQL_NAME, user, "the name of a database user"), Login()).hash = stored
+                    account.logins.setdefault(checked(ODD_SQL_NAME, user, "the name of a database user"), Login()).hash = stored
     except (ValueError, AttributeError, TypeError):
         raise ClientError("mysql.sql-auth.json: expected JSON with users, their hosts, and a pass_hash") from None
 
@@ -95,6 +179,7 @@ def read_zone(account: Account, domain: str, text: str) -> None:
 
 def read_limits(account: Account, text: str) -> None:
     numbers = {key: int(value) for key, value in re.findall(r"(?am)^(\w+)=(\d{1,18})\s*$", text)}
+    name_others(account, "cp", re.findall(r"(?m)^([^#=\n][^=\n]*)=.", text), USER_KEYS)
     account.quota = numbers.get("DISK_BLOCK_LIMIT", 0) << 10
     account.suspended |= bool(numbers.get("SUSPENDED"))
     if numbers.get("BWLIMIT"):
@@ -102,7 +187,7 @@ def read_limits(account: Account, text: str) -> None:
 
 
 def read_settings(account: Account, settings: dict[str, str]) -> None:
-    read_domains(account, settings)
+    read_vhosts(account, settings, read_domains(account, settings))
     read_limits(account, "\n".join(in_folder(settings, "cp").values()))
     account.read_grants(settings.get("mysql.sql", ""))
     read_hashes(account, settings.get("mysql.sql-auth.json", "{}"))
@@ -122,13 +207,20 @@ def read_settings(account: Account, settings: dict[str, str]) -> None:
     account.leave("FTP, and logins by password: owners use SSH keys")
 
 
-def read_code(account: Account, entry: Entry) -> None:
-    """WordPress itself does without the optional extensions."""
-    if entry.path.endswith(".php") and not re.search(r"/wp-(includes|admin)/", entry.path):
-        code = entry.content.read(importer.tar.BLOCK_BYTES)
-        account.extensions.update(name for name, call in USES.items() if call in code)
-        if b"ionCube Loader" in code[:300]:
-            account.leave("the ionCube Loader, which some of its scripts need")
+def name_file(account: Account, path: str) -> None:
+    """Of one that is not used."""
+    for pattern, text in NOT_HOSTED.items():
+        if found := re.fullmatch(pattern, path):
+            account.leave(text.format(found[1]))
+            return
+    if not path.startswith(HOME):
+        account.leave(f"the unknown file {path}")
+
+
+def user_of(identity: str) -> str:
+    """By the name of an archive, which its content cannot choose. Empty for another source."""
+    found = re.fullmatch(r"/(?:.*/)?(?:cpmove-|backup-[\d.]+_[\d-]+_)?([^/]+?)\.t(?:ar|ar\.[gx]z|gz) \d+ \d+", identity)
+    return found[1] if found else ""
 
 
 class Archive:
@@ -137,7 +229,8 @@ class Archive:
     def __init__(self, path: str) -> None:
         self.path, file = path, os.stat(path)
         self.identity = f"{os.path.realpath(path)} {file.st_size} {file.st_mtime_ns}"
-        self.charsets: dict[str, str] = {}
+        self.charsets: dict[str, str] = {}  # by the old name
+        self.old_names: dict[str, str] = {}
 
     def _entries(self) -> Iterator[Entry]:
         """Without the top folder. The entries of homedir.tar appear in homedir."""
@@ -165,35 +258,37 @@ class Archive:
         account, settings, used = Account(), {}, 0
         links: dict[str, str] = {}
         home = importer.files.Home(account, of_panel=True)
+        code = importer.code.Code(account, home)
         for entry in self._entries():
             path, info = entry.path, entry.info
-            if path.startswith(HOME) and home.takes(path.removeprefix(HOME), info.type):
+            account.suspended |= path.startswith("suspended/") and not info.isdir()
+            if path.startswith(HOME) and home.takes(own := path.removeprefix(HOME), info.type):
                 home.count(info.size, room)
-                read_code(account, entry)
-                links |= {path.removeprefix(HOME): home.remember(info.linkname)} if info.issym() else {}
-            elif info.isdir():
+                code.read(own, entry)
+                links |= {own: home.remember(info.linkname)} if info.issym() else {}
+            elif info.isdir() or HARMLESS.fullmatch(path):
                 continue
             elif dump := DUMP.fullmatch(path):
                 account.add_database(dump[1], info.size)
                 home.count(0, room)
                 if not info.size:
-                    account.leave(f"THE TABLES of {dump[1]}: its dump is empty")
+                    account.lose(f"THE TABLES of {dump[1]}: its dump is empty")
+                continue
             elif SETTINGS.fullmatch(path):
                 if (used := used + info.size + 4096) > SETTINGS_BYTES:
                     raise ClientError(f"found more than {SETTINGS_BYTES >> 20} MiB of settings")
                 settings[path] = entry.text()
-            account.suspended |= path.startswith("suspended/")
-            for pattern, text in NOT_HOSTED.items():
-                if info.size and (found := re.fullmatch(pattern, path)):
-                    account.leave(text.format(found[1]))
-        later, account.not_moved = account.not_moved, []  # so that thousands of mailboxes hide no MX record
+                continue
+            if info.size:
+                name_file(account, path)
+        later, account.not_moved = account.not_moved[len(account.lost):], account.lost.copy()  # the settings matter more
         read_settings(account, settings)
-        for text in later:
-            account.leave(text)
+        self.charsets, self.old_names = read_databases(account, settings), account.old_names
+        code.finish()
+        importer.tasks.adapt(account, code.interpreters.get)
+        account.not_moved += later
         for path, target in links.items():
             importer.files.link_target(account, path, target)
-        self.charsets = {name: " ".join(re.findall(r"(?a)(?:CHARACTER SET|COLLATE) \w+", settings.get(f"mysql/{name}.create", ""))[:2])
-                         for name in account.databases}
         return account
 
     def listing(self, account: Account) -> dict[str, str]:
@@ -204,7 +299,8 @@ class Archive:
         return (entry for entry in self._home(account) if entry.path in paths)
 
     def dumps(self, names: Collection[str]) -> Iterator[tuple[str, Iterable[bytes]]]:
+        wanted = {self.old_names[name]: name for name in names}
         for entry in self._entries() if names else ():
-            if (dump := DUMP.fullmatch(entry.path)) and dump[1] in names:
-                first = f"CREATE DATABASE `{dump[1]}` {self.charsets[dump[1]]}; "  # on the first line, so that the others keep their numbers
-                yield dump[1], itertools.chain([first.encode()], entry.blocks())
+            if (dump := DUMP.fullmatch(entry.path)) and dump[1] in wanted:
+                first = f"CREATE DATABASE `{dump[1]}` {self.charsets.get(dump[1], '')}; "  # on the first line, so that the others keep their numbers
+                yield wanted[dump[1]], itertools.chain([first.encode()], entry.blocks())

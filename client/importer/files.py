@@ -21,7 +21,8 @@ OF_CLUSTER = (".sessions", ".partial", ".mail", ".cron", ".served-by", ".logs", 
 LEFT_OUT = {re.escape(name): f"{name}, whose name the cluster uses" for name in OF_CLUSTER}
 LEFT_OUT[r"\.ssh"] = "the folder .ssh, except its authorized keys"
 OF_PANEL = {"mail": "", r"etc/[^/]+/(passwd|shadow|quota|@pwcache)": "", r"ssl/(keys|certs|csrs|ssl\.db[^/]*)": "", "access-logs": "",
-            r"\.(cpanel|cagefs|cl\.selector|cphorde|spamassassin|trash)": "the panel's own folders and its trash"}
+            r"\.cl\.selector": "the version, extensions and settings in CloudLinux's PHP Selector",
+            r"\.(cpanel|cagefs|cphorde|spamassassin|trash)": "the panel's own folders and its trash"}
 
 
 class Home:
@@ -74,7 +75,7 @@ def link_target(account: Account, path: str, target: str) -> str | None:
     """Relative, because the web nodes and SFTP do not know the old path."""
     folder = posixpath.dirname(f"{account.home}/{path}")
     whole = posixpath.normpath(posixpath.join(folder, target))
-    if (whole + "/").startswith(account.home + "/"):
+    if account.is_in_home(whole):
         return posixpath.relpath(whole, folder)
     account.leave(f"the link {path!r} to {target!r}, outside the home")
     return None

@@ -19,6 +19,7 @@ import tempfile
 from collections.abc import Collection, Iterable, Iterator
 from typing import IO, Protocol
 
+import importer.dump
 import importer.files
 import importer.section
 from connection import clusters, routing
@@ -39,6 +40,16 @@ while (($path = stream_get_line(STDIN, 8192, chr(0))) !== false)
     if (@filetype("./$path") === 'dir') @rmdir("./$path");
     elseif (@filetype("./$path") && !unlink("./$path")) $code = 1;
 exit($code);"""
+# A view may need another one, so they are tried until no more succeed.
+CREATE_VIEWS = """mysqli_report(MYSQLI_REPORT_OFF);
+$db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'));
+do {
+    [$before, $errors] = [count($input), ''];
+    foreach ($input as $i => [$database, $name, $charset, $sql])
+        if ($db->select_db($database) && $db->set_charset($charset) && $db->query(hex2bin($sql))) unset($input[$i]);
+        else $errors .= strtr("$database.$name: $db->error", "\\n", ' ') . "\\n";
+} while ($input && count($input) < $before);
+echo $errors;"""
 
 
 class Source(Protocol):
@@ -63,6 +74,9 @@ class Progress:
     loaded: list[str] = dataclasses.field(default_factory=list)
     was_open: bool = False
     done: bool = False
+    views: list[importer.dump.View] = dataclasses.field(default_factory=list)  # that wait for all databases
+    notes: list[str] = dataclasses.field(default_factory=list)  # on the loaded databases
+    lost: list[str] = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass
@@ -94,6 +108,14 @@ def run(transport: Transport, *words: str, stdin: IO[bytes] | None = None, secon
     if done.returncode != 0:
         raise ClientError(f"{' '.join(words[:3])} has failed:\n{(done.stderr or done.stdout).strip().replace('supervisor: ', '')[-2000:]}")
     return done
+
+
+def run_php(transport: Transport, site: str, script: str, data: object) -> str:
+    """As the site. The script finds the data in $input."""
+    with tempfile.TemporaryFile() as file:
+        file.write(json.dumps(data, ensure_ascii=False).encode("utf-8", "replace"))
+        script = f"$input = json_decode(stream_get_contents(STDIN), true, 9, JSON_THROW_ON_ERROR); {script}"
+        return run(transport, "run", site, "--", "php", "-r", script, stdin=file).stdout
 
 
 class Move:
@@ -139,14 +161,26 @@ class Move:
     def load_databases(self) -> None:
         for name, blocks in self.job.source.dumps([name for name in self.account.databases if name not in self.progress.loaded]):
             say(f"{self.account.name}: loading the database {name}")
+            dump = importer.dump.Dump(name, self.account.databases.keys() - {name})
             with importer.files.spool() as (file, packer):
-                packer.writelines(blocks)
+                packer.writelines(dump.adapted(blocks))
                 packer.close()
-                # A site that was never open has nothing to lose, and a trial would double the time.
-                run(self.transport, "database", "load", f"{self.job.site}/{name}", *["--force"] * (not self.progress.was_open), stdin=file,
-                    seconds=LOAD_S + os.fstat(file.fileno()).st_size // LOAD_BYTES_PER_S)
+                try:
+                    # A site that was never open has nothing to lose, and a trial would double the time.
+                    run(self.transport, "database", "load", f"{self.job.site}/{name}", *["--force"] * (not self.progress.was_open), stdin=file,
+                        seconds=LOAD_S + os.fstat(file.fileno()).st_size // LOAD_BYTES_PER_S)
+                except ClientError as error:
+                    error.args = (f"{error}{dump.place_of(str(error))}",)
+                    raise
             self.progress.loaded.append(name)
+            self.progress.views += dump.views
+            self.progress.notes += dump.notes
             self.save()
+
+    def create_views(self) -> None:
+        self.progress.lost += [f"THE VIEW {line}" for line in run_php(self.transport, self.job.site, CREATE_VIEWS, self.progress.views).splitlines()]
+        self.progress.views = []
+        self.save()
 
     def moved_files(self) -> dict[str, str]:
         moved: dict[str, str] = {}
@@ -200,6 +234,8 @@ class Move:
             self.journal.with_suffix(".json").unlink()
             causes = [line for line in str(error).splitlines() if not re.search("--back|undo|as it was", line)]
             raise ClientError("\n".join([*causes, "the new site is removed again"])) from None
+        if self.progress.views:
+            self.create_views()
         self.copy_files()
         if self.account.certificate and not self.progress.was_open:
             self.put_certificate()

@@ -6,7 +6,7 @@ from typing import Any
 import importer.files
 from connection import clusters
 from connection.clusters import ClientError
-from importer.account import Account
+from importer.account import SQL_NAME, Account, size_of
 from installation import cluster_file
 
 Keys = dict[str, list[str]]
@@ -14,14 +14,11 @@ Summary = dict[str, Any]  # of clusters.summarize()
 
 # These are set when the data has moved, and again by a repeated import.
 LATER = ("names", "host-root", "database-user", "cron", "ssh-key")
-DISPENSABLE = ("cron", "ssh-key", "old-path")
+DISPENSABLE = ("cron", "ssh-key", "old-path", "php")
 KEYS_BYTES = 32 << 10  # the cluster file has room for 1000 KiB
 MIB = 1 << 20
-
-
-def size_of(text: str) -> int:
-    found = re.match(r"(?i)([\d.]+) ?([KMGT]?)", text)
-    return int(float(found[1]) * 1024 ** " KMGT".index(found[2].upper() or " ")) if found else 0
+# The default, and the most that a customer's own files can ask for: `memory` raises the site's share of each php node.
+LIMITS = {"memory": (128 * MIB, 512 * MIB), "upload": (64 * MIB, 2048 * MIB)}
 
 
 def choose_quota(account: Account, summary: Summary, disk_bytes: int) -> int:
@@ -41,12 +38,34 @@ def choose_php(account: Account, versions: list[str]) -> str:
     return version
 
 
+def choose_limit(account: Account, key: str) -> list[str]:
+    wanted, (usual, most) = account.limits.get(key, 0), LIMITS[key]
+    if wanted > most:
+        account.leave(f"its {key} limit above {most // MIB}M: see the key `{key}`")
+    return [f"{-(-min(wanted, most) // MIB)}M"] if wanted > usual else []
+
+
+def names_by_root(account: Account) -> dict[str, list[str]]:
+    """Those of "" need no `host-root`. A wildcard with a root of its own would take them too."""
+    main, names = account.roots[account.name], dict[str, list[str]]()
+    for host, path in ({f"www.{account.name}": main} | account.roots).items():
+        if path != main or account.roots.get("*." + host.partition(".")[2], main) != main:
+            names.setdefault(path, []).append(host)
+        elif host not in (account.name, f"www.{account.name}"):
+            names.setdefault("", []).append(host)
+    return names
+
+
 def database_users(account: Account, given: list[str]) -> list[str]:
     lines = list(given)
     for name, login in account.logins.items():
-        if not (databases := login.among(account.databases)) or any(line.split()[0] == name for line in given):
+        if any(line.split()[0] == name for line in given):
             continue
-        if login.hash:
+        if not (databases := login.among(account.old_names)):
+            account.leave(f"the database user {name}, who has none of the databases that move")
+        elif not SQL_NAME.fullmatch(name):
+            account.lose(f"THE DATABASE USER {name}, whose name the cluster refuses: add a `database-user`")
+        elif login.hash:
             lines.append(" ".join([name, login.hash, *databases]))
         else:
             account.leave(f"THE DATABASE USER {name}, whose password has no hash that MariaDB knows: add a `database-user`")
@@ -55,12 +74,14 @@ def database_users(account: Account, given: list[str]) -> list[str]:
 
 def keys_of(account: Account, given: Keys, summary: Summary, disk_bytes: int) -> Keys:
     """The operator's keys replace those of the account."""
-    root = account.roots[account.name]
-    hosts = {path: " ".join(host for host, own in account.roots.items() if own == path and host != account.name) for path in account.roots.values()}
-    keys = {"htaccess": ["yes"], "shell": ["yes"], "old-path": [account.home], "root": [f'"{root}"'], "names": [hosts.pop(root)],
+    root, hosts = account.roots[account.name], {path: " ".join(names) for path, names in names_by_root(account).items()}
+    keys = {"htaccess": ["yes"], "shell": ["yes"], "old-path": [account.home], "root": [f'"{root}"'], "names": [hosts.pop("", "")],
             "host-root": [f'{names} "{path}"' for path, names in hosts.items()],
             "php-version": [] if "php-version" in given else [choose_php(account, summary["php_versions"])],
             "php-extensions": [" ".join(sorted(account.extensions))],
+            "php": [f'"{name}={value}"' for name, value in account.ini.items()], "https": ["redirect"] * account.https_only,
+            **{key: choose_limit(account, key) for key in LIMITS if key not in given},
+            "database-charset": ["latin1"] * account.latin1,
             "quota": [] if "quota" in given else [f"{choose_quota(account, summary, disk_bytes) // MIB}M"],
             "cron": account.cron, "ssh-key": list(dict.fromkeys(account.ssh_keys)), **given,
             "databases": [" ".join(account.databases)], "database-user": database_users(account, list(filter(None, given.get("database-user", []))))}

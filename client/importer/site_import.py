@@ -49,11 +49,12 @@ class Planner:
         return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases)
 
     def progress_of(self, source: Source, name: str) -> Progress:
-        """Of a site that exists. Only the operator can say that another source is of the same customer."""
+        """Of a site that exists. Only the operator can say that another source is of the same customer: by `site=`, or by its file name."""
         progress = importer.move.read_progress(self.transport, name)
         if not progress.was_open and not importer.section.is_closed(self.summary, name):
             progress = Progress()  # somebody has opened it by hand, or has added another one
-        if progress.source != source.identity and not (self.command.has("--replace") and self.site == name):
+        is_same = self.site == name or importer.cpanel.user_of(progress.source) == (importer.cpanel.user_of(source.identity) or None)
+        if progress.source != source.identity and not (self.command.has("--replace") and is_same):
             raise ClientError(f"the site {name} exists, and was not imported from here; `site={name} --replace` overwrites it")
         if progress.source != source.identity or source.is_live:
             return Progress(source.identity, progress.keys, was_open=progress.was_open or not progress.source)
@@ -144,7 +145,7 @@ def run(transport: Transport, command: Command) -> int:
         confirm(command, f"Import {count} of {len(sources)}?")
     for number, (report, job) in enumerate(jobs, 1):
         say(f"{job.account.name}: {number} of {len(jobs)}")
-        report.site, report.not_moved = job.account.name, job.account.not_moved
+        report.site, report.not_moved, report.lost = job.account.name, job.account.not_moved, job.account.lost
         with isolated(report):
             if not job.progress.done:
                 importer.move.Move(transport, job).run()
@@ -152,5 +153,5 @@ def run(transport: Transport, command: Command) -> int:
         kept = importer.move.read_progress(transport, job.account.name)
         report.state = "imported" if job.progress.done else "unfinished" if kept.source else "refused"
     print(json.dumps([dataclasses.asdict(report) for report in reports]) if command.has("--json")
-          else printable("\n\n".join(report.text() for report in reports)))
+          else printable(importer.report.text_of(reports)))
     return 0 if all(report.is_fine for report in reports) else 1

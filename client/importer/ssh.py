@@ -1,6 +1,7 @@
 """A folder of a running server as the source of `site import`. That server needs a shell, and GNU's find and tar."""
 
 import contextlib
+import functools
 import pathlib
 import re
 import resource
@@ -11,8 +12,10 @@ import tempfile
 from collections.abc import Collection, Iterable, Iterator
 from typing import IO
 
+import importer.code
 import importer.files
 import importer.tar
+import importer.tasks
 from connection.clusters import ClientError, UsageError
 from connection.transport import ALWAYS, DEFAULTS, own_settings
 from importer.account import SQL_NAME, Account, checked, host_name
@@ -97,11 +100,18 @@ class Server:
     def _home(self, account: Account) -> importer.files.Home:
         return importer.files.Home(account, of_panel=self._text("[ ! -d .cpanel ] || echo yes") != "")
 
+    def _interpreter(self, path: str) -> str | None:
+        name = shlex.quote(f"./{path}")
+        return importer.code.interpreter_of(self._text(f"[ ! -x {name} ] || head -c 200 {name} || true"))
+
     def survey(self, room: int) -> Account:
         home, php, keys, crontab = self._text(FACTS).split("\0", 3)
         account, self.room = Account(host_name(self.site), home.strip()), room
         if version := re.match(r"(?a)\d\.\d", php):
-            account.php, account.extensions = version[0], set(php.split()) & {"gmp", "imagick", "soap"}
+            account.php, account.php_versions = version[0], {version[0]}
+        for name in importer.code.EXTENSIONS:
+            if f" {name} ".lower() in f"{php} ".lower():
+                importer.code.take_extension(account, name, "the old server has")
         account.read_ssh_keys(keys)
         account.read_crontab(crontab)
         for name in self.databases:
@@ -109,8 +119,15 @@ class Server:
             account.add_database(name, size)
             account.read_grants(self._text(GRANTS % name))
             self.needs_lock |= {name} if other_engines else set()
-        tops = {path for path, _ in self._found(self._home(account)) if "/" not in path}
-        account.roots[account.name] = next((f"/{name}" for name in ("public_html", "httpdocs", "htdocs") if name in tops), "/")
+        if self.databases:
+            account.take_charset(self._text("sql 'SELECT @@character_set_server'").strip())
+        code = importer.code.Code(account, files := self._home(account))
+        paths = {path for path, stamp in self._found(files) if "/" not in path or stamp[0] == "f" and importer.code.OF_FOLDER.search(path)}
+        account.roots[account.name] = next((f"/{name}" for name in ("public_html", "httpdocs", "htdocs") if name in paths), "/")
+        for entry in self.files(account, [path for path in paths if importer.code.OF_FOLDER.search(path)]):
+            code.read(entry.path, entry)
+        code.finish()
+        importer.tasks.adapt(account, functools.cache(self._interpreter))
         account.leave("other databases than those of databases=NAME,NAME")
         account.leave("the certificate, the settings of the virtual host, and the cron jobs of other users")
         account.leave("mailboxes and DNS zones: change an MX record first that leads to this site")
@@ -123,6 +140,8 @@ class Server:
         """tar exits with 1 if a file changes meanwhile. Its time has changed too, so the next import takes it again."""
         names = b"".join(b"./%s\0" % path.encode("utf-8", "surrogateescape") for path in paths)
         missing, room = set(paths), self.room
+        if not missing:
+            return
         with self._run("tar -cf - --null --no-recursion --hard-dereference --ignore-failed-read -T - || [ $? = 1 ]", names) as output:
             for entry in importer.tar.entries(output):
                 if entry.path not in missing or (room := room - entry.info.size) < 0:

@@ -161,6 +161,8 @@ class DokuWiki(Application):
                                           "RewriteRule ^(\\w+)$ doku.php?id=$1 [QSA,L]\n")
         for name in ("data", "conf"):  # Debian's package leaves them out
             (folder / name / ".htaccess").write_text("Require all denied\n")
+        (folder / "lib/scripts/jquery").mkdir(exist_ok=True)
+        (folder / "lib/scripts/jquery/versions").touch()  # likewise; each page warns without it
         browser.install()
         self.write(browser, "start")
         browser.upload("box.png", wiki.picture())

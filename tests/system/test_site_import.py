@@ -112,6 +112,117 @@ def test_all_of_an_account_moves_or_is_in_the_report(h):
     wait_for("its task", lambda: (top / "ran").exists() and (top / "ran").read_text() == "a # b\n", 180)
 
 
+def move(h, user, files, code=0, **how):
+    """The report, and its notes."""
+    whole = cpanel.settings(user, f"{user}.example", **how) | {"homedir/public_html/index.php": "front"} | files
+    [report] = h.imports(h.pack(whole, f"cpmove-{user}.tar.gz"), code=code)
+    return report, "\n".join(report["not_moved"])
+
+
+def vhost(user, root, more=""):
+    return f"---\ndocumentroot: /home/{user}/{root}\nhomedir: /home/{user}\n{more}"
+
+
+def test_the_virtual_hosts_move_and_what_is_unknown_is_named(h):
+    forced = "ssl_redirect: 1\nhascgi: 1\n"
+    report, notes = move(h, "hosts", {
+        "userdata/main": "--- \naddon_domains: {}\n\ncp_php_magic_include_path.conf: 1\nmain_domain: hosts.example\nnew.key: 1\n"
+                         "sub_domains:\n- '*.hosts.example'\n- blog.hosts.example\n- a_b.hosts.example\n",
+        "userdata/hosts.example": vhost("hosts", "public_html", forced + "serveralias: mail.hosts.example alias.example\nproxy_backend: x\n"),
+        "userdata/*.hosts.example": vhost("hosts", "any", forced), "userdata/blog.hosts.example": vhost("hosts", "blog", forced),
+        "userdata/a_b.hosts.example": vhost("hosts", "blog", forced), "userdata/cache.json": "{}", "userdata/stray": "x", "version": "10",
+        "cp/hosts": "PLAN=small\nLVE_CPU=25\n", "plugin/data": "x", "httpfiles/std/own.conf": "Require ip 192.0.2.1",
+        "homedir/any/index.html": "any", "homedir/blog/home.html": "blog", "homedir/blog/index.php5": "old"}, code=1)
+    hosts = ("www.hosts", "alias", "x.hosts", "www.blog.hosts")
+    assert [h.get(f"{host}.example", secure=True)[1] for host in hosts] == ["front", "front", "any", "blog"]
+    assert h.get("hosts.example")[0] == 301 and set(report["pages"].values()) == {"200"} and "mail." not in report["dns"][0]
+    assert report["state"] == "imported" and ["a_b.hosts.example" in line for line in report["lost"]] == [True] and report["no_ssh_key"]
+    assert not [word for word in ("new.key", "proxy_backend", "userdata/stray", "LVE_CPU", "plugin/data", "own.conf", "index.php5")
+                if word not in notes]
+    assert not [word for word in ("magic", "hascgi", "cache.json", "file version", "PLAN") if word in notes]
+
+
+def test_php_gets_its_settings_and_what_it_lacks_is_named(h):
+    report, notes = move(h, "ini", {
+        "homedir/public_html/index.php": "<?= implode(' ', array_map('ini_get', ['memory_limit', 'max_input_vars', 'error_reporting', "
+                                         "'precision']));",
+        "homedir/public_html/php.ini": "memory_limit = 64G\nmax_input_vars = 3000 ; shop\nerror_reporting = E_ERROR | E_PARSE\nextension = x.so\n",
+        "userdata/ini.example.php-fpm.yaml": "---\n_is_present: 1\nphp_value_precision: { name: 'php_value[precision]', value: 9 }\n",
+        "homedir/public_html/shop/.user.ini": 'post_max_size = 256M\nsession.save_path = "/var/lib/gone"\nupload_tmp_dir = /home/ini/public_html\n',
+        "homedir/public_html/shop/php.ini": "date.timezone = Asia/Tokyo\n",
+        "homedir/lib/a.php": "<?php new Imagick; new \\Redis(); imap_open(); new RedisLike;",
+        "homedir/lib/b.php": "<?php\n" + "// A notice.\n" * 99 + "if(!extension_loaded('ionCube Loader')) exit;"})
+    assert h.get("ini.example")[1].replace("512M", str(512 << 20)) == f"{512 << 20} 3000 5 9" and "upload = 256M" in h.messages
+    assert not [word for word in ("memory limit", "php.ini: extension", "/var/lib/gone", "shop/php.ini: date.timezone", "redis", "imap", "ionCube")
+                if word not in notes]
+    assert "imagick" in h.messages and "imagick" not in notes and "upload_tmp_dir" not in notes
+
+
+def test_the_scripts_of_cron_lines_run_or_are_named(h):
+    home = h.home / "tasks"
+    (home / "bin").mkdir(parents=True)
+    for name, text in {"a.sh": "#!/bin/bash\ntouch ~/ran-{a,b}", "c.php": "#!/usr/local/bin/php -q\n<?php touch('/home/tasks/ran-c');",
+                       "d": "touch ~/ran-d", "e.rb": "#!/usr/bin/env no-ruby\n", "f": "\x7fELF\0"}.items():
+        (home / "bin" / name).write_text(text)
+        (home / "bin" / name).chmod(0o755)
+    lines = ["/home/tasks/bin/a.sh >/dev/null 2>&1", "cd bin && nice -n 5 flock -n /tmp/lock ./c.php", 'X=1 "$HOME/bin/d" bin/a.sh',
+             "~/bin/e.rb", "true | bin/f", "/usr/bin/no-lynx x"]
+    with tarfile.open(h.home / "home.tar", "w") as archive:
+        archive.add(home, ".")
+    _, notes = move(h, "tasks", {"cron/tasks": "".join(f"* * * * * {line}\n" for line in lines), "homedir.tar": (h.home / "home.tar").read_bytes()})
+    assert [line in notes.replace("no-ruby ", "") for line in lines] == [False] * 3 + [True] * 3 and "d\" bin/a.sh" in h.messages
+    wait_for("the tasks", lambda: len(list(h.data.glob("tasks.example/ran-*"))) == 4, 180)
+
+
+def test_tables_and_views_that_the_old_server_took_are_loaded(h, old):
+    old.add_domain("tables", "tables.example")
+    for name in ("tables_a", "tables_b"):
+        old.add_database("tables", name)
+    old.run("mysql --default-character-set=utf8mb4", text="""
+        USE tables_b; CREATE TABLE t (name varchar(40)) CHARSET=latin1; INSERT INTO t VALUES ('MÃ¼ller');
+        USE tables_a; CREATE TABLE long_key (name varchar(250), KEY (name)) ENGINE=MyISAM CHARSET=utf8mb4 ROW_FORMAT=COMPACT;
+        CREATE TABLE lists (list int NOT NULL, id int NOT NULL AUTO_INCREMENT, PRIMARY KEY (list, id)) ENGINE=MyISAM;
+        CREATE TABLE plain (id int AUTO_INCREMENT PRIMARY KEY) ENGINE=MyISAM; INSERT INTO lists (list) VALUES (1), (2);
+        CREATE VIEW z AS SELECT name FROM tables_b.t; CREATE VIEW y AS SELECT lists.id, name FROM lists, tables_b.t WHERE list = 2;
+        CREATE VIEW a AS SELECT * FROM z; CREATE VIEW zz AS SELECT * FROM y; CREATE VIEW tables_b.back AS SELECT * FROM tables_a.a;
+        CREATE VIEW zzz AS SELECT User FROM mysql.db""")
+    dumps = {f"mysql/{name}.sql": old.run(f"mysqldump {name}") for name in ("tables_a", "tables_b")}
+    report, notes = move(h, "tables", dumps | {
+        "mysql/tables_a.create": "CREATE DATABASE `tables_a` /*!40100 DEFAULT CHARACTER SET latin1 */;", "mysql/tables_gone.create": "",
+        "mysql/tables_v1.2.sql": DUMP % "", "mysql.sql": cpanel.grants("tables_a", "old") + "GRANT ALL ON `tables\\_%`.* TO 'tables_a'@'localhost';",
+        "homedir/public_html/index.php": (ROWS % ("tables_a", "old", "tables_gone")).replace(
+            "* FROM t", "zz.*, back.*, t.a FROM tables_a.zz, tables_b.back, tables_v1_2.t")}, code=1)
+    assert h.get("tables.example") == (200, "1 Müller Müller row") and "tables_a.lists" in notes and "plain" not in notes
+    assert [next(word for word in ("tables_v1.2", "tables_gone", "tables_a.zzz") if word in line) for line in report["lost"]] == [
+        "tables_v1.2", "tables_gone", "tables_a.zzz"]
+
+
+def test_the_report_judges_more_than_the_front_page(h):
+    report, notes = move(h, "judged", {
+        "homedir/public_html/index.php": '<a href="/bad.php?a=1&amp;b">x</a> <img src="gone.png"> <a href="//first.example/gone">',
+        "homedir/public_html/bad.php": "<?php each([]);", "homedir/public_html/my shop/.htaccess": "PassengerEnabled on",
+        "homedir/public_html/shut/.htaccess": "Deny from all\n<IfModule mod_geoip.c>\n</IfModule>"}, code=1, php="ea-php74")
+    assert {url.removeprefix("https://judged.example"): status for url, status in report["failed_urls"].items()} == {
+        "/bad.php?a=1&b": "500", "/gone.png": "404", "/my%20shop/missing-file.css": "500"}
+    assert "mod_geoip" in notes and "each()" in str(report["php_errors"]) and report["pages"] == {"judged.example": "200"}
+    text = h.type("supervisor -H hosting site import first.tar.gz cpmove-judged.tar.gz quota=", code=1)
+    assert text.startswith("Their PHP version is not supported: judged.example (7.4)") and "files: first.example judged.example" in text
+    assert text.index("judged.example: imported") < text.index("first.example: imported")
+    assert move(h, "empty", {"homedir/empty/a": ""}, code=1, addons={"none.example": "empty"})[0]["pages"]["none.example"] == "403"
+
+
+def test_one_command_makes_the_final_copy_of_each_account_from_its_own_archive(h):
+    def archive(name, user, text):
+        return h.pack(cpanel.settings(user, f"{user}.example") | {"homedir/public_html/index.html": text}, name)
+
+    h.imports(archive("cpmove-one.tar.gz", "one", "old"), archive("cpmove-two.tar.gz", "two", "old"))
+    later = [archive("cpmove-thief.tar.gz", "one", "stolen"), archive("backup-1.5.2027_03-00-00_one.tar.gz", "one", "newer"),
+             archive("cpmove-two.tar.gz", "two", "newer")]
+    assert {report["state"] for report in h.imports(*later, code=1)} == {"refused"}
+    assert [report["state"] for report in h.imports(*later, "--replace", code=1)] == ["refused", "imported", "imported"]
+    wait_for("the new files", lambda: h.get("one.example") == h.get("two.example") == (200, "newer"))
+
+
 def test_hostile_archives_are_refused_and_stop_no_other(h):
     def main(text):
         return {"userdata/main": f"main_domain: evil.example\nparked_domains:\n  - {text}\n"}
@@ -151,7 +262,8 @@ def test_a_dump_that_never_ends_is_given_up_and_can_be_purged(h):
 
 
 @pytest.mark.parametrize("dump, message",
-                         [(DUMP % "DROP TABLE first_db.t;", "denied"), (DUMP % "\\! id", "client"), ((DUMP % "")[:-19], "Dump completed")])
+                         [(DUMP % "DROP TABLE first_db.t;", "denied"), (DUMP % "CREATE TABLE odd (a nothing);", "the table odd"),
+                          (DUMP % "\\! id", "client"), ((DUMP % "")[:-19], "Dump completed")])
 def test_a_dump_that_fails_leaves_nothing(h, dump, message):
     before = h.state()
     [report] = h.imports(h.pack(account("evil", {"mysql/evil_db.sql": dump})), code=1)
@@ -179,11 +291,12 @@ def test_an_import_by_ssh_is_repeated_for_the_changes(h, old, user, source):
     with open(h.home / ".config/supervisor/clusters/hosting/ssh_config", "a") as file:
         file.write(old.ssh_config(source.partition("@")[0]))
     old.run(f"printf '[client]\\nuser={name}\\npassword={old_server.PASSWORD}\\n' > .my.cnf; mysql {name} -e \"CREATE TABLE t SELECT 'old' AS a\"; "
-            "echo echo Welcome > .bashrc; echo '@daily true' | crontab -; cd public_html; cat > index.php; mkdir d; touch ./--gone same d/x",
+            "echo echo Welcome > .bashrc; echo true > job; chmod +x job; echo '@daily ./job' | crontab -; "
+            "cd public_html; echo post_max_size=99M > .user.ini; cat > index.php; mkdir d; touch ./--gone same d/x",
             user, ROWS % (name, old_server.PASSWORD, name))
     words = (source, f"site={site}", f"databases={name}")
     assert h.imports(*words)[0]["pages"] == {site: "200"}
-    assert {h.get(site) for _ in range(10)} == {(200, "old")} and "@daily" in h.state()[0]
+    assert {h.get(site) for _ in range(10)} == {(200, "old")} and "@daily sh ./job" in " ".join(h.state()[0]) and "upload = 99M" in h.messages
     h.put(site, {"public_html/upload": "kept"})
     h.change(rf"\[site {site}\]", rf"\g<0>\ncron = @weekly {user}")
     old.run(f"mysql {name} -e \"UPDATE t SET a = 'new'\"; crontab -r; cd public_html; rm -r ./--gone d; echo -n file > d", user)
