@@ -15,6 +15,7 @@ struct lines {
 
 static bool is_due; /* JSON is wanted, and there is none yet */
 static struct lines said, errors;
+static const char *result;
 
 static void add(struct lines *lines, const char *text)
 {
@@ -58,6 +59,11 @@ void answer_is_whole(void)
 	is_due = false;
 }
 
+void answer_result(const char *word)
+{
+	result = word;
+}
+
 static void print_json(int code, const char *text)
 {
 	bool first = true;
@@ -66,6 +72,8 @@ static void print_json(int code, const char *text)
 	json_number(&first, "code", code);
 	json_string(&first, "text", text);
 	json_string(&first, "error", errors.text);
+	if (result)
+		json_string(&first, "result", result);
 	json_close(&first, '}');
 }
 

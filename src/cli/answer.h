@@ -15,6 +15,8 @@ void answer_text(const char *text);
 /* What stands on standard output from now on is a file of somebody's, or lines of JSON, of which
  * there may be none. */
 void answer_is_whole(void);
+/* Adds "result": a word for scripts, which is not copied. NULL removes it. */
+void answer_result(const char *word);
 /* The verb has ended, with this exit code; returns it. */
 int answer_end(int code);
 

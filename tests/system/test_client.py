@@ -387,14 +387,16 @@ def test_an_edited_copy_does_not_undo_the_change_of_a_colleague(cluster, saved):
 
     early = cluster.run("config").stdout + "upload = 5M\n"
     cluster.run("site", "add", "colleague.example", "--yes")
+    cluster.run("site", "set", "a.example", "upload=4M", "--yes")
     refused = apply(early, code=1)
-    assert "- [site colleague.example]" in refused.stdout and "has changed since this copy was fetched" in refused.stderr
+    assert "- [site colleague.example]" in refused.stdout and "conflict: [site a.example] upload" in refused.stderr
     late = cluster.run("config").stdout + "upload = 5M\n"
     assert f"cluster.conf:{len(saved(late).splitlines()) + 1}: usr" in apply(late + "usr = 7\n", code=1).stderr
     apply(late)
     assert "nothing is different" in apply(late).stdout
+    assert "merged" in apply(early.replace("upload = 5M", "workers = 3")).stderr
     stored = pathlib.Path(cluster.nodes["php1"].supervised.config, "cluster.conf").read_text()
-    assert "colleague" in stored and "5M" in stored and "#: version" not in stored
+    assert "colleague" in stored and "5M" in stored and "workers = 3" in stored and "#: version" not in stored
     apply(early, "--force")
     assert "colleague" not in cluster.config()
 
@@ -402,18 +404,18 @@ def test_an_edited_copy_does_not_undo_the_change_of_a_colleague(cluster, saved):
 def test_an_open_question_gives_way_to_the_next_command(cluster):
     """An operator went to lunch at "Apply it?", and no restore could suspend its site."""
     keyboard, terminal = pty.openpty()
-    with subprocess.Popen(cluster.command("--node=data1", "site", "add", "lunch.example"), stdin=terminal, stderr=subprocess.PIPE) as asking:
+    with subprocess.Popen(cluster.command("--node=data1", "site", "set", "a.example", "workers=3"), stdin=terminal, stderr=subprocess.PIPE) as asking:
         try:
             said = b""
             while b"[y/N]" not in said:
                 said += asking.stderr.read1() or pytest.fail(said.decode())
-            wait_for("its turn", lambda: cluster.nodes["data1"].ctl("site", "add", "urgent.example", "--yes").returncode == 0)
+            cluster.run("--node=data1", "site", "add", "urgent.example", "--yes")
         finally:
             os.write(keyboard, b"y\n")
-        assert b"another command went first" in asking.stderr.read()
+        assert b"[y/N]" not in asking.stderr.read(), "the differences are the same"
     os.close(keyboard)
     os.close(terminal)
-    assert asking.returncode == 1 and "urgent" in cluster.config() and "lunch" not in cluster.config()
+    assert asking.returncode == 0 and "urgent" in cluster.config() and "workers = 3" in cluster.config()
 
 
 def test_only_an_admin_sees_tokens_and_passwords(cluster):

@@ -7,7 +7,6 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import tempfile
 import time
 
@@ -183,17 +182,6 @@ def test_who_is_starting_is_not_in_the_way(sites):
     sites.wait_sites("a.example", among=["data2"])
     in_order.touch()
     sites.wait_sites("a.example", "b.example", among=["data2"])
-
-
-def test_two_operators_do_not_apply_at_once(sites):
-    """The second one is told so; when the first one has left, he finds nobody in his way."""
-    sites.shares["b.example"] = 1002
-    with socket.socket(socket.AF_UNIX) as first:
-        first.connect(os.path.join(sites.nodes["data1"].supervised.run, "settings"))
-        answer = sites.apply(sites.write(), code=1)
-        assert answer.stderr == "supervisor: somebody else is applying settings here\n" and answer.stdout == ""
-    sites.apply(sites.write())
-    sites.wait_sites("a.example", "b.example")
 
 
 def test_an_older_file_does_not_undo_what_is_new(sites):

@@ -178,6 +178,7 @@ int cmd_site_clone(int argc, char **argv)
 	    apply_edit(&options, add_clone) != EXIT_FINE)
 		return EXIT_NO;
 	const int code = send_request(&options, &request);
+	answer_result(code == EXIT_FINE ? "applied" : "not-ready");
 	if (code != EXIT_FINE)
 		log_warnx("%s stays empty and suspended: repeat the command, or remove the site",
 			  request.site);

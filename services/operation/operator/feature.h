@@ -9,13 +9,10 @@
 #define SUPERVISOR_SERVICES_OPERATOR_FEATURE_H
 
 #include "services/operation/operator/roles.h"
+#include "src/cli/confirm.h"
 #include "src/site/site.h"
 
 extern const struct feature operator_feature;
-
-/* In the environment of a command: the key that has sent it, and from where. */
-#define OPERATOR_FINGERPRINT "SUPERVISOR_OPERATOR"
-#define OPERATOR_ADDRESS     "SUPERVISOR_OPERATOR_ADDRESS"
 
 struct operator_key {
 	const struct operator_key *next;

@@ -83,16 +83,32 @@ static void say_lines(struct settings_apply *apply, const char *node, const char
 	}
 }
 
-static void finish(struct settings *settings, bool good, const char *text)
+static void become_idle(struct settings *settings)
 {
 	struct settings_apply *apply = &settings->apply;
 
-	tell(apply, SETTINGS_END, good, text);
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		settings->client[i].asked = false;
 	free(apply->archive);
 	apply->archive = NULL;
 	apply->step = STEP_IDLE;
+	apply->turn_ms = loop_now_ms();
+}
+
+static void finish(struct settings *settings, bool good, const char *text)
+{
+	struct settings_apply *apply = &settings->apply;
+
+	if (apply->caller.fd >= 0)
+		settings_tell(&apply->caller, SETTINGS_END, good, apply->step == STEP_TAKE, text);
+	become_idle(settings);
+}
+
+/* The caller has lost its turn, and lines up again. */
+static void send_back(struct settings *settings)
+{
+	tell(&settings->apply, SETTINGS_AGAIN, false, "");
+	become_idle(settings);
 }
 
 static bool is_answered(const struct settings *settings)
@@ -263,8 +279,7 @@ static void begin(struct settings *settings, const struct channel_message *messa
 	}
 	memcpy(apply->archive, message->data, message->bytes);
 	if (message->good && message->number != apply->base) {
-		finish(settings, false,
-		       "somebody has applied other settings meanwhile: nothing was changed");
+		send_back(settings);
 		return;
 	}
 	if (settings->listen_fd < 0) {
@@ -332,20 +347,26 @@ static bool stamp(struct settings_apply *apply, int64_t number)
 	return true;
 }
 
-/* What was there before anybody applied anything: else the first time could not be taken back. */
-static void keep_first(const struct settings *settings, int64_t before)
+/* What was there before anybody applied anything: else the first time could not be taken back.
+ * Returns its number; 0 if it was not stored. */
+static int64_t keep_first(const struct settings *settings, int64_t before)
 {
 	const int64_t own = place_number(settings->directory);
+	int64_t number = own > 0 && own < before ? own : 1;
 	struct bundle *bundle = malloc(sizeof(*bundle));
 	char path[PATH_MAX];
 
 	/* Somebody may have written the new ones over the old file. */
 	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/cluster.conf", getenv("SUPERVISOR_RUN"));
 	if (!bundle || bundle_read(bundle, path) < 0 ||
-	    store_add(settings->store, 0, own > 0 && own < before ? own : 1, bundle->archive,
-		      bundle->used + TAR_END_BYTES) < 0)
-		log_warn("keep the settings of before in %s", settings->store);
+	    store_add(settings->store, 0, number, "first", bundle->archive,
+		      bundle->used + TAR_END_BYTES) < 0) {
+		if (errno != ESTALE)
+			log_warn("keep the settings of before in %s", settings->store);
+		number = 0;
+	}
 	free(bundle);
+	return number;
 }
 
 /* Newer than what any node has. */
@@ -362,26 +383,28 @@ static int64_t next_number(const struct settings *settings)
 	return number;
 }
 
-static void commit(struct settings *settings)
+static void commit(struct settings *settings, const struct channel_message *go)
 {
 	struct settings_apply *apply = &settings->apply;
 	const int64_t number = next_number(settings);
-	char text[TEXT_BYTES], done[PLACE_TEXT_BYTES];
+	char text[TEXT_BYTES], done[PLACE_TEXT_BYTES], author[STORE_AUTHOR_BYTES];
 
+	snprintf(author, sizeof(author), "%.*s", (int)go->bytes, (const char *)go->data);
 	if (apply->base == 0) {
-		keep_first(settings, number);
-		apply->base = store_newest(settings->store, INT64_MAX);
+		apply->base = keep_first(settings, number);
 	}
 	if (!stamp(apply, number)) {
 		finish(settings, false, "they are too large");
 		return;
 	}
-	if (store_add(settings->store, apply->base, number, apply->archive, apply->bytes) < 0) {
-		snprintf(text, sizeof(text), "nothing was changed: %s",
-			 errno == ESTALE ? "somebody else has applied settings meanwhile; look at "
-					   "the difference once more"
-					 : strerror(errno));
-		finish(settings, false, text);
+	if (store_add(settings->store, apply->base, number, author, apply->archive, apply->bytes) <
+	    0) {
+		const int error = errno;
+		snprintf(text, sizeof(text), "nothing was changed: %s", strerror(error));
+		if (error == ESTALE)
+			send_back(settings);
+		else
+			finish(settings, false, text);
 		return;
 	}
 	apply->step = STEP_TAKE;
@@ -396,53 +419,51 @@ static void commit(struct settings *settings)
 	conclude(settings);
 }
 
-/* An open question, a stalled pipe or a lost connection must not block a restore. */
-static void dismiss_silent_caller(struct settings *settings)
+/*
+ * When the next command may begin. An open question or a lost connection must not block a restore.
+ * The nodes' answers are always awaited: they would be taken for answers to the next command.
+ */
+static uint64_t next_turn_ms(const struct settings_apply *apply)
 {
-	struct settings_apply *apply = &settings->apply;
-
-	if (apply->caller.fd < 0 || (apply->step != STEP_IDLE && apply->step != STEP_ASK) ||
-	    loop_now_ms() < apply->turn_ms + SILENT_MS)
-		return;
-	finish(settings, false,
-	       "nothing was changed: another command went first while this one waited. Repeat it");
-	channel_close(&apply->caller);
+	if (apply->step != STEP_IDLE && apply->step != STEP_ASK)
+		return UINT64_MAX;
+	return apply->caller.fd < 0 ? 0 : apply->turn_ms + SILENT_MS;
 }
 
-/* The one at a time; who comes meanwhile is told so. */
+/* One at a time. The others wait in the socket's backlog, in the order of their arrival. */
 static void accept_operator(struct settings *settings)
 {
 	struct settings_apply *apply = &settings->apply;
-	struct channel other;
-	int fd;
 
-	while ((fd = accept4(settings->socket_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK)) >= 0) {
-		dismiss_silent_caller(settings);
-		if (apply->caller.fd < 0 && apply->step == STEP_IDLE) {
-			apply->turn_ms = loop_now_ms();
-			channel_open(&apply->caller, fd, NULL);
-			continue;
-		}
-		channel_open(&other, fd, NULL);
-		settings_tell(&other, SETTINGS_END, false, 0,
-			      "somebody else is applying settings here");
-		channel_close(&other);
-	}
+	if (loop_now_ms() < next_turn_ms(apply))
+		return;
+	const int fd = accept4(settings->socket_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	if (fd < 0)
+		return;
+	send_back(settings);
+	channel_close(&apply->caller);
+	channel_open(&apply->caller, fd, NULL);
 }
 
 /* The newest before that number, to be looked at. */
 static void show(struct settings *settings, int64_t before)
 {
+	struct settings_apply *apply = &settings->apply;
+	char author[STORE_AUTHOR_BYTES];
 	const int64_t number = store_newest(settings->store, before);
 	struct channel_message take = {.type = SETTINGS_TAKE, .number = number};
 	char *archive = number > 0 ? store_read(settings->store, number, &take.bytes) : NULL;
 
 	take.data = (const uint8_t *)archive;
-	if (!archive)
-		settings_tell(&settings->apply.caller, SETTINGS_NEWEST, true, 0, "");
-	else
-		channel_send(&settings->apply.caller, &take);
+	if (archive) {
+		store_author(settings->store, number, author);
+		settings_tell(&apply->caller, SETTINGS_AUTHOR, true, number, author);
+		channel_send(&apply->caller, &take);
+	} else {
+		settings_tell(&apply->caller, SETTINGS_NEWEST, true, 0, "");
+	}
 	free(archive);
+	apply->turn_ms = loop_now_ms();
 }
 
 static bool obey(struct settings *settings, const struct channel_message *message)
@@ -452,7 +473,7 @@ static bool obey(struct settings *settings, const struct channel_message *messag
 	else if (message->type == SETTINGS_PROPOSE && settings->apply.step == STEP_IDLE)
 		begin(settings, message);
 	else if (message->type == SETTINGS_GO && settings->apply.step == STEP_ASK)
-		commit(settings);
+		commit(settings, message);
 	else
 		return false;
 	return true;
@@ -469,12 +490,8 @@ static void hear(struct settings *settings)
 	       (event = channel_next(&apply->caller, &message)) == CHANNEL_MESSAGE)
 		if (!obey(settings, &message))
 			break;
-	if (event == CHANNEL_NOTHING || apply->caller.fd < 0)
-		return;
-	channel_close(&apply->caller);
-	/* What counts already goes on without him. */
-	if (apply->step != STEP_IDLE && apply->step != STEP_TAKE)
-		finish(settings, false, "");
+	if (event != CHANNEL_NOTHING)
+		channel_close(&apply->caller);
 }
 
 /* Those that are asked. */
@@ -496,7 +513,14 @@ static void look_after(struct settings *settings)
 
 void apply_wait(struct settings *settings, struct settings_wait *wait)
 {
+	const uint64_t next_ms = next_turn_ms(&settings->apply);
+
 	settings_wait_for(wait, &settings->apply.caller);
+	if (settings->store && next_ms <= loop_now_ms())
+		wait->fd[wait->count++] =
+			(struct pollfd){.fd = settings->socket_fd, .events = POLLIN};
+	else if (settings->store)
+		settings_wait_until(wait, next_ms);
 	if (settings->apply.step != STEP_IDLE && settings->apply.step != STEP_ASK)
 		settings_wait_until(wait, loop_now_ms() + LOOK_MS);
 }
@@ -511,8 +535,6 @@ void apply_step(struct settings *settings)
 	if (apply->caller.fd >= 0)
 		hear(settings);
 	accept_operator(settings);
-	if (apply->caller.fd >= 0)
-		hear(settings);
 	if (apply->step == STEP_MEET)
 		meet(settings);
 	else if (apply->step == STEP_CHECK || apply->step == STEP_TAKE)

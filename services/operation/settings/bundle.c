@@ -222,13 +222,42 @@ static int read_input(struct bundle *bundle)
 	return result;
 }
 
+void bundle_empty(struct bundle *bundle)
+{
+	bundle->used = 0;
+	bundle->time = 0;
+	bundle->folders = false;
+}
+
+static int look(void *owner, const struct tar_file *file)
+{
+	struct tar_file *wanted = owner;
+
+	if (strcmp(file->name, wanted->name) != 0)
+		return 0;
+	wanted->data = file->data;
+	wanted->bytes = file->bytes;
+	return 1;
+}
+
+struct difference_text bundle_find(const struct bundle *bundle, const char *name)
+{
+	struct tar_file wanted = {.name = name};
+
+	tar_each(bundle->archive, bundle->used, look, &wanted);
+	return (struct difference_text){wanted.data, wanted.bytes};
+}
+
+struct difference_text bundle_cluster_file(const struct bundle *bundle)
+{
+	return bundle_find(bundle, CLUSTER_FILE);
+}
+
 int bundle_read(struct bundle *bundle, const char *path)
 {
 	struct stat st;
 
-	bundle->used = 0;
-	bundle->time = 0;
-	bundle->folders = false;
+	bundle_empty(bundle);
 	if (!path)
 		return read_input(bundle);
 	if (stat(path, &st) < 0) {

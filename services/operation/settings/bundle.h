@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "services/operation/settings/channel.h"
+#include "src/syntax/difference.h"
 
 struct bundle {
 	size_t used;  /* of the archive, without its end */
@@ -19,6 +20,9 @@ struct bundle {
 /* `path`: a file, a directory, or NULL: standard input, where either cluster.conf or a tar comes.
  * -1: said. */
 int bundle_read(struct bundle *bundle, const char *path);
+void bundle_empty(struct bundle *bundle);
+struct difference_text bundle_find(const struct bundle *bundle, const char *name);
+struct difference_text bundle_cluster_file(const struct bundle *bundle);
 /* To an empty bundle. -1 with a message. */
 int bundle_add_cluster_file(struct bundle *bundle, const char *text);
 /* Likewise, the files of an archive. */

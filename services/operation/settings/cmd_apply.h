@@ -9,8 +9,8 @@
 typedef const char *cluster_editor(struct arena *arena, const struct client_options *options,
 				   const char *text);
 
-/* Edits the current cluster file and applies the result, unless somebody else applies one
- * meanwhile. Returns an exit code. */
+/* Edits the current cluster file and applies the result. `edit` runs again if another command goes
+ * first. Returns an exit code. */
 int apply_edit(const struct client_options *options, cluster_editor *edit);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * An operator's copy of the cluster file. `config` begins it with the comment "#: version HASH", a
- * hash of the sections and keys. `apply` refuses the copy when the cluster's file has another hash,
- * because it would undo that change. The nodes store the file without the comment. Pure.
+ * hash of the sections and keys. By that hash `apply` finds the stored version that the copy is
+ * based on, to merge it. The nodes store the file without the comment. Pure.
  */
 #ifndef SUPERVISOR_SERVICES_SETTINGS_COPY_H
 #define SUPERVISOR_SERVICES_SETTINGS_COPY_H

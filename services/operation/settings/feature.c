@@ -6,7 +6,7 @@ static const struct verb verbs[] = {
 	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
 	 "change the configuration of all nodes", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
-	{"apply", cmd_apply, "--back [--yes]", "undo the last apply", .role = VERB_ADMIN,
+	{"apply", cmd_apply, "--back [--yes] [--force]", "undo your last apply", .role = VERB_ADMIN,
 	 .node = "operator", .service = "settings-store"},
 	{0},
 };

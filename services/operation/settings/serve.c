@@ -57,7 +57,7 @@ static int open_socket(void)
 	const mode_t mask = umask(0177);
 	const bool good = fd >= 0 &&
 			  bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
-			  listen(fd, 4) == 0;
+			  listen(fd, SOMAXCONN) == 0;
 	umask(mask);
 	if (!good)
 		log_warn("listen on %s", address.sun_path);
@@ -184,7 +184,9 @@ static bool answer(struct settings *settings, struct settings_peer *peer,
 		return send_newest(settings, peer);
 	case SETTINGS_CHECKED:
 	case SETTINGS_TOOK:
-		apply_answered(settings, peer, message->good, text);
+		/* During a check, a node may take what the other data node has stored. */
+		if ((message->type == SETTINGS_TOOK) == (settings->apply.step == STEP_TAKE))
+			apply_answered(settings, peer, message->good, text);
 		return true;
 	default:
 		return false;
@@ -227,7 +229,6 @@ void serve_wait(struct settings *settings, struct settings_wait *wait)
 {
 	if (!settings->store)
 		return;
-	wait->fd[wait->count++] = (struct pollfd){.fd = settings->socket_fd, .events = POLLIN};
 	if (settings->listen_fd >= 0)
 		wait->fd[wait->count++] =
 			(struct pollfd){.fd = settings->listen_fd, .events = POLLIN};

@@ -27,13 +27,15 @@ enum settings_message {
 	SETTINGS_CHECK,	 /* data: an archive */
 	SETTINGS_TAKE,	 /* likewise; number */
 	/* `supervisor apply` and its node's process. It asks with HAVE for the newest below a
-	 * number, which TAKE brings; NEWEST: there is none. */
+	 * number, which AUTHOR and TAKE bring; NEWEST: there is none. */
 	SETTINGS_PROPOSE, /* data: an archive; if good, number: the settings that it replaces */
-	SETTINGS_GO,
-	SETTINGS_LINE, /* data: a text, to be shown */
-	SETTINGS_ASK,  /* all nodes would take it: GO or hang up */
-	SETTINGS_END,  /* good; data: a text */
-	SETTINGS_PLAN, /* data: a text, what a node would start and stop */
+	SETTINGS_GO,	  /* data: the author */
+	SETTINGS_LINE,	  /* data: a text, to be shown */
+	SETTINGS_ASK,	  /* all nodes would take it: GO or hang up */
+	SETTINGS_END,	  /* good; data: a text; number: 1 if the settings were stored */
+	SETTINGS_PLAN,	  /* data: a text, what a node would start and stop */
+	SETTINGS_AUTHOR,  /* number; data: a text */
+	SETTINGS_AGAIN,	  /* another command went first, and nothing was changed */
 };
 
 #define SETTINGS_SOCKET	     "settings" /* below the supervising process's run directory */

@@ -13,9 +13,11 @@
 #include <unistd.h>
 
 #include "src/base/replace.h"
+#include "src/base/small_file.h"
 #include "src/syntax/file.h"
 
 #define SUFFIX	".tar"
+#define AUTHOR	".by"
 #define LOCK_S	10
 #define LOOK_US 20000
 
@@ -47,9 +49,17 @@ int64_t store_newest(const char *directory, int64_t before)
 	return saved ? -1 : newest;
 }
 
-static void path_of(char path[PATH_MAX], const char *directory, int64_t number)
+static void path_of(char path[PATH_MAX], const char *directory, int64_t number, const char *suffix)
 {
-	snprintf(path, PATH_MAX, "%s/%lld" SUFFIX, directory, (long long)number);
+	snprintf(path, PATH_MAX, "%s/%lld%s", directory, (long long)number, suffix);
+}
+
+void store_author(const char *directory, int64_t number, char author[STORE_AUTHOR_BYTES])
+{
+	char path[PATH_MAX];
+
+	path_of(path, directory, number, AUTHOR);
+	small_file_read(AT_FDCWD, path, author, STORE_AUTHOR_BYTES);
 }
 
 char *store_read(const char *directory, int64_t number, size_t *bytes)
@@ -58,7 +68,7 @@ char *store_read(const char *directory, int64_t number, size_t *bytes)
 	struct arena arena = {0};
 	char path[PATH_MAX], *copy = NULL;
 
-	path_of(path, directory, number);
+	path_of(path, directory, number, SUFFIX);
 	int error = file_read(&arena, path, &file);
 	if (!error) {
 		copy = malloc(file.size + 1);
@@ -80,7 +90,9 @@ static void forget_old(const char *directory)
 	for (int kept = 0; kept < STORE_KEPT && number > 0; kept++)
 		number = store_newest(directory, number);
 	while (number > 0 && (number = store_newest(directory, number)) > 0) {
-		path_of(path, directory, number);
+		path_of(path, directory, number, SUFFIX);
+		unlink(path);
+		path_of(path, directory, number, AUTHOR);
 		unlink(path);
 	}
 }
@@ -102,18 +114,27 @@ static int lock(const char *path)
 	return 0;
 }
 
-int store_add(const char *directory, int64_t newest, int64_t number, const char *archive,
-	      size_t bytes)
+int store_add(const char *directory, int64_t newest, int64_t number, const char *author,
+	      const char *archive, size_t bytes)
 {
-	char draft[PATH_MAX], path[PATH_MAX], held[PATH_MAX];
+	char draft[PATH_MAX], path[PATH_MAX], held[PATH_MAX], by[PATH_MAX];
 	const struct replace_options options = {.draft = draft, .mode = 0600, .sync = true};
 
 	snprintf(draft, sizeof(draft), "%s/.new", directory);
 	snprintf(held, sizeof(held), "%s/.lock", directory);
-	path_of(path, directory, number);
+	path_of(path, directory, number, SUFFIX);
+	path_of(by, directory, number, AUTHOR);
 	if (lock(held) < 0)
 		return -1;
-	int result = replace_write_draft(AT_FDCWD, archive, bytes, &options);
+	int result = -1;
+	const int64_t found = store_newest(directory, INT64_MAX);
+	if (found == newest)
+		result = replace_file(AT_FDCWD, by, author, strlen(author), &options);
+	else if (found >= 0)
+		errno = ESTALE;
+	if (result == 0)
+		result = replace_write_draft(AT_FDCWD, archive, bytes, &options);
+	/* Again: after a stall of the disk, the other node may have broken the lock. */
 	if (result == 0 && store_newest(directory, INT64_MAX) != newest) {
 		errno = ESTALE;
 		result = -1;

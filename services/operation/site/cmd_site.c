@@ -1,4 +1,4 @@
-/* supervisor site list [--problems] | add NAME [KEY=VALUE…] | remove SITE | rename SITE NAME */
+/* supervisor site list, add, set, remove and rename */
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -46,6 +46,7 @@ static uint32_t choose_user(const struct cluster *cluster, const char *name)
 		log_warn("read " DATA);
 		return 0;
 	}
+	memset(taken, 0, sizeof(taken));
 	for (const struct dirent *entry = NULL; (entry = readdir(data));) {
 		if (fstatat(dirfd(data), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
 		    st.st_uid > SITE_USER_MAX)
@@ -87,6 +88,7 @@ const char *cmd_site_add(struct arena *arena, const struct cluster *cluster, con
 	if (!cluster || !name_of(site->host, name))
 		return NULL;
 	if (cluster_find_share(cluster, name)) {
+		answer_result("exists");
 		log_warnx("the site %s exists already", site->host);
 		return NULL;
 	}
@@ -148,6 +150,7 @@ static int add_and_wait(const struct client_options *options)
 	answer_line(line);
 	snprintf(line, sizeof(line), "next: supervisor -H %s fill %s DIRECTORY", cluster->name,
 		 site->name);
+	answer_result(ready ? "applied" : "not-ready");
 	if (ready)
 		answer_line(line);
 	else
@@ -158,23 +161,44 @@ static int add_and_wait(const struct client_options *options)
 	return EXIT_FINE;
 }
 
+/* NULL after a message. */
+static const struct cluster_share *find_site(const struct cluster *cluster, const char *name)
+{
+	const struct cluster_share *site = cluster ? cluster_find_share(cluster, name) : NULL;
+
+	if (cluster && !site) {
+		answer_result("no-site");
+		log_warnx("there is no site %s; `supervisor site list` shows them", name);
+	}
+	return site;
+}
+
+static const char *set_keys(struct arena *arena, const struct client_options *options,
+			    const char *text)
+{
+	const struct cluster_share *site =
+		find_site(current_parse(arena, "cluster.conf", text), options->argument[1]);
+
+	return site ? site_edit_set(arena, text, site->section, options->argument + 2,
+				    (size_t)options->arguments - 2)
+		    : NULL;
+}
+
 /* The short name stays, so nothing moves. The old host names stay too, so no link breaks. */
 static const char *rename_site(struct arena *arena, const struct client_options *options,
 			       const char *text)
 {
 	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
-	const struct cluster_share *site =
-		cluster ? cluster_find_share(cluster, options->argument[1]) : NULL;
+	const struct cluster_share *site = find_site(cluster, options->argument[1]);
 	char name[NAME_BYTES], host[HOST_BYTES];
 	struct words old = {0};
 
-	if (!site)
-		log_warnx("there is no site %s; `supervisor site list` shows them",
-			  options->argument[1]);
 	if (!site || !name_of(options->argument[2], name) || !site_names(arena, site, &old))
 		return NULL;
 	if (!host_normalize(options->argument[2], host))
 		memcpy(host, name, NAME_BYTES);
+	if (strcmp(host, site->host) == 0)
+		return text;
 	const char *lines = strcmp(name, site->name) == 0
 				    ? ""
 				    : arena_printf(arena, "short-name = %s\n", site->name);
@@ -189,17 +213,16 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 			       const char *text)
 {
 	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
-	const char *name = options->argument[1];
+	const struct cluster_share *site = find_site(cluster, options->argument[1]);
 
-	if (!cluster)
+	if (!site)
 		return NULL;
 	if (!web_settings(cluster)->refuses_unknown_hosts && cluster->share_count > 1 &&
-	    strcmp(cluster->share[0].name, name) == 0)
+	    site == &cluster->share[0])
 		log_warnx("warning: %s becomes the first site, and gets the requests for unknown "
 			  "host names",
 			  cluster->share[1].host);
-	const struct cluster_share *site = cluster_find_share(cluster, name);
-	return site_edit_remove(arena, text, site ? site->section : name);
+	return site_edit_remove(arena, text, site->section);
 }
 
 /* The short names of removed sites that still have their data. */
@@ -282,6 +305,8 @@ int cmd_site(int argc, char **argv)
 		return options.problems ? cmd_client(argc, argv) : list_sites(&options);
 	if (strcmp(action, "add") == 0 && options.arguments >= 2)
 		return add_and_wait(&options);
+	if (strcmp(action, "set") == 0 && options.arguments >= 3)
+		return apply_edit(&options, set_keys);
 	if (strcmp(action, "remove") == 0 && options.arguments == 2)
 		return apply_edit(&options, remove_site);
 	if (strcmp(action, "rename") == 0 && options.arguments == 3)

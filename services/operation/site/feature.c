@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "services/operation/site/host_names.h"
 #include "services/operation/site/site_edit.h"
 #include "src/cli/commands.h"
 #include "src/cli/verbs.h"
@@ -56,6 +57,7 @@ static bool set_new_site(struct parser *parser, const struct place *place, const
 
 static void warn(const struct cluster *cluster, struct config_report *warnings)
 {
+	host_names_warn(cluster, warnings);
 	if (site_settings(cluster)->mistake)
 		config_report_add(warnings, "`site add` will fail", 0, "%s",
 				  site_settings(cluster)->mistake);
@@ -75,10 +77,9 @@ static const char *refuse_change(const struct cluster *old, const struct cluster
 	static char why[CONFIG_FINDING_BYTES];
 	const struct site_settings *settings = site_settings(new);
 
-	(void)force;
 	if (!settings->mistake ||
 	    (old && are_equal(&site_settings(old)->new_site, &settings->new_site)))
-		return NULL;
+		return force ? NULL : host_names_new_clash(old, new);
 	snprintf(why, sizeof(why), "%s", settings->mistake);
 	return why;
 }
@@ -94,15 +95,19 @@ static const struct verb verbs[] = {
 	{"site", cmd_site, "list --problems", "list each problem of each site", .role = VERB_LOCAL},
 	{"site", cmd_client, "show SITE", "show where a site runs, and what is wrong with it",
 	 .role = VERB_LOCAL},
-	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes]",
+	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes] [--force]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
+	 .service = "settings-store"},
+	{"site", cmd_site, "set SITE KEY=VALUE... [--yes] [--force]",
+	 "change keys of a site; KEY= removes one", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
 	{"site", cmd_client, "import SOURCE... [KEY=VALUE...] [--replace] [--force] [--yes]",
 	 "move in cPanel archives, or USER@HOST:PATH", .role = VERB_LOCAL},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},
-	{"site", cmd_site, "rename SITE NAME [--yes]", "change the main host name of a site",
-	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},
+	{"site", cmd_site, "rename SITE NAME [--yes] [--force]",
+	 "change the main host name of a site", .role = VERB_ADMIN, .node = "operator",
+	 .service = "settings-store"},
 	{0},
 };
 
@@ -110,5 +115,6 @@ const struct feature site_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct site_settings), NULL},
 	.warn = warn,
 	.refuse_change = refuse_change,
+	.warn_of_change = host_names_warn_of_change,
 	.verbs = verbs,
 };

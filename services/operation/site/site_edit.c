@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "src/base/log.h"
+#include "src/clusterfile/sections.h"
 #include "src/syntax/lines.h"
 
 static const char *allocated(const char *text)
@@ -224,4 +225,43 @@ const char *site_edit_change(struct arena *arena, const char *text, const char *
 		s.header = allocated(arena_printf(arena, "[site %s]\n", host));
 	return allocated(
 		arena_printf(arena, "%s%s%s%s%s", s.before, s.header, s.keys, added, s.after));
+}
+
+/* The parser would not see a mistyped key that is only removed. */
+static bool is_settable(const char *key)
+{
+	static struct config_report report;
+	const struct line line = {.kind = LINE_PAIR, .number = 1, .key = key};
+	int lines[TABLE_KEYS_MAX] = {0};
+
+	if (strcmp(key, "short-name") == 0)
+		log_warnx("short-name: the site would lose its data; use `site rename`");
+	else if (strcmp(key, "suspended") == 0)
+		log_warnx("suspended: use `suspend` or `resume`");
+	else if (!key_find(section_keys(SECTION_SHARE), &line,
+			   &(struct place){&report, "site set", 0, key}, " in site", lines))
+		log_warnx("%s", report.latest);
+	else
+		return true;
+	return false;
+}
+
+const char *site_edit_set(struct arena *arena, const char *text, const char *name,
+			  const char *const *setting, size_t settings)
+{
+	const char *dropped = "", *added = "";
+
+	for (size_t i = 0; added && i < settings; i++) {
+		const size_t length = key_length(setting[i]);
+		char *key = arena_strndup(arena, setting[i], length);
+
+		allocated(key);
+		key_spell(key);
+		if (!is_settable(key))
+			return NULL;
+		dropped = allocated(arena_printf(arena, "%s %s", dropped, key));
+		if (strcmp(setting[i] + length, "=") != 0)
+			added = with_line(arena, added, setting[i]);
+	}
+	return added ? site_edit_change(arena, text, name, NULL, dropped, added) : NULL;
 }

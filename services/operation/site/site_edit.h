@@ -26,6 +26,9 @@ const char *site_edit_keys(struct arena *arena, const char *text, const char *na
 /* Drops those keys, and adds lines. `host`: for a new header; NULL: it stays. */
 const char *site_edit_change(struct arena *arena, const char *text, const char *name,
 			     const char *host, const char *dropped, const char *added);
+/* Replaces all lines of each key in `setting`: KEY=VALUE, or KEY= for no line. */
+const char *site_edit_set(struct arena *arena, const char *text, const char *name,
+			  const char *const *setting, size_t settings);
 /* The file server's address with the fewest sites; NULL: there is none. */
 const struct cluster_address *site_edit_address(const struct cluster *cluster);
 
