@@ -119,7 +119,8 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices(reused, measured
     with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
         before = file.read()
     starts = {(node, name): cluster.service(node, name)["starts"]
-              for node, name in {"web1": "lighttpd", "web2": "nginx", "php1": "php-cgi@b.example", "php2": "php-cgi@b.example", "data2": "nfsd@nfs-b"}.items()}
+              for node, name in {"web1": "lighttpd", "web2": "nginx", "php1": "php-cgi@b.example", "php2": "php-cgi@b.example",
+                                 "data2": "nfsd@nfs-b"}.items()}
     with Visitor(cluster) as visitor:
         comes_changes_and_goes(cluster, before, measured)
     assert visitor.wrong == []
