@@ -119,6 +119,8 @@ def run_php(transport: Transport, site: str, script: str, data: object) -> str:
 
 
 class Move:
+    later: tuple[str, ...] = LATER
+
     def __init__(self, transport: Transport, job: Job) -> None:
         self.transport, self.job, self.account, self.progress = transport, job, job.account, job.progress
         self.journal = progress_path(transport, job.account.name, "files")  # a line of JSON for each batch
@@ -141,7 +143,7 @@ class Move:
         users = keys.get("database-user", [])[:USERS_AT_ONCE]
         self.progress.keys = {"closed": ["/"], "databases": keys.get("databases", []), "database-user": users}
         self.save()
-        first = {key: values for key, values in keys.items() if key not in LATER} | {"database-user": users}
+        first = {key: values for key, values in keys.items() if key not in self.later} | {"database-user": users}
         words = [f"{key}={value}" for key, values in first.items() for value in values] + [f"{key}=" for key in self.job.omitted]
         try:
             # The plan may be hours old.
@@ -212,11 +214,14 @@ class Move:
             self.note_files({path: wanted[path] for path in paths})
             say(f"{self.account.name}: {(count := count + len(paths))} of {len(wanted)} files")
 
-    def put_certificate(self) -> None:
+    def send_certificate(self) -> None:
         node = routing.choose(self.transport, Command(["certificate", "put"]))
         has_authority = cluster_file.values(self.transport.call(node, ["config"]), "acme")
+        self.transport.call(node, ["certificate", "put", self.job.site, *["--interim"] * bool(has_authority)], self.account.certificate)
+
+    def put_certificate(self) -> None:
         try:
-            self.transport.call(node, ["certificate", "put", self.job.site, *["--interim"] * bool(has_authority)], self.account.certificate)
+            self.send_certificate()
         except Unreachable:
             raise
         except ClientError as error:
@@ -241,7 +246,7 @@ class Move:
             self.put_certificate()
         self.progress.was_open = True
         self.save()
-        self.set_keys({key: self.job.keys.get(key, []) for key in LATER}
+        self.set_keys({key: self.job.keys.get(key, []) for key in self.later}
                       | {"databases": self.progress.keys["databases"], "suspended": ["yes"] * self.account.suspended})
         self.progress.done = True
         self.save()

@@ -84,7 +84,8 @@ def keys_of(account: Account, given: Keys, summary: Summary, disk_bytes: int) ->
             "database-charset": ["latin1"] * account.latin1,
             "quota": [] if "quota" in given else [f"{choose_quota(account, summary, disk_bytes) // MIB}M"],
             "cron": account.cron, "ssh-key": list(dict.fromkeys(account.ssh_keys)), **given,
-            "databases": [" ".join(account.databases)], "database-user": database_users(account, list(filter(None, given.get("database-user", []))))}
+            "databases": [" ".join(filter(None, account.databases))],
+            "database-user": database_users(account, list(filter(None, given.get("database-user", []))))}
     keys = {key: values for key, values in ((key, list(filter(None, values))) for key, values in keys.items()) if values}
     if len(lines_of(keys)) > KEYS_BYTES or not all(value.isprintable() for values in keys.values() for value in values):
         raise ClientError(f"found settings with control characters, or more than {KEYS_BYTES >> 10} KiB of them")

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 
 import importer.cpanel
+import importer.exported
 import importer.files
 import importer.move
 import importer.report
@@ -20,6 +21,7 @@ from connection.command import Command
 from connection.dialog import confirm, say
 from connection.transport import Transport, printable
 from importer.account import Account
+from importer.exported import Arrival, Export
 from importer.move import Job, Progress, Source
 from importer.report import Report
 from importer.section import Keys
@@ -44,7 +46,8 @@ class Planner:
 
     def open_source(self, word: str) -> Source:
         if os.path.exists(word) or not importer.ssh.SOURCE.fullmatch(word):
-            return importer.cpanel.Archive(word)
+            archive = importer.cpanel.Archive(word)
+            return Export(word, archive.identity) if importer.exported.is_export(word) else archive
         databases = " ".join(self.given.get("databases", [])).replace(",", " ").split()
         return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases)
 
@@ -60,9 +63,9 @@ class Planner:
             return Progress(source.identity, progress.keys, was_open=progress.was_open or not progress.source)
         return progress
 
-    def check_databases(self, account: Account) -> None:
+    def check_databases(self, account: Account, given: Keys) -> None:
         """The cluster file does not name those of removed sites."""
-        if not account.databases or self.given.get("database-names") == ["private"]:
+        if not account.databases or given.get("database-names") == ["private"]:
             return
         if self.databases is None:
             self.databases = {row["name"].lower() for row in json.loads(importer.move.run(self.transport, "database", "--json").stdout)}
@@ -74,24 +77,28 @@ class Planner:
         account = source.survey(self.disk_bytes)
         if self.site not in ("", account.name) or account.name in self.planned:
             raise ClientError(f"found the site {account.name}, expected {self.site or 'each site once'}")
-        if not account.files:
+        if not account.files and not isinstance(source, Export):
             raise ClientError("found no files in the home")
         exists = bool(present := importer.section.find_site(self.summary, account.name))
         progress = self.progress_of(source, account.name) if exists else Progress(source.identity)
         importer.section.check_names(self.summary, account, self.command.has("--force") or progress.done)
-        keys = importer.section.keys_of(account, self.given, self.summary, self.disk_bytes)
+        given = source.choose_keys(account, self.given, self.command.has("--force")) if isinstance(source, Export) else self.given
+        keys = importer.section.keys_of(account, given, self.summary, self.disk_bytes)
         summary = importer.section.with_site(self.summary, account, keys)
+        if isinstance(source, Export):
+            source.take_names(account, summary)
+            importer.section.check_names(self.summary, account, self.command.has("--force") or progress.done)
         site, needed = (present or summary["sites"][-1])["site"], 0 if exists else importer.files.needed_bytes(account)
         if site in self.removed:
             raise ClientError(f"a removed site {account.name} still has its data: see `site purge`")
         if needed > max(self.room, 0):
             raise ClientError(f"it needs {needed >> 20} MiB, and the cluster's disk has room for {max(self.room, 0) >> 20}")
         if not exists:
-            self.check_databases(account)
+            self.check_databases(account, given)
         self.summary, self.room = summary, self.room - needed
         self.planned.add(account.name)
         usual = [word.partition("=")[0] for word in summary["new_site"]]
-        return Job(source, account, keys, [key for key in usual if self.given.get(key) == [""]], site, exists, progress)
+        return Job(source, account, keys, [key for key in usual if given.get(key) == [""]], site, exists, progress)
 
 
 def describe(job: Job) -> str:
@@ -148,7 +155,7 @@ def run(transport: Transport, command: Command) -> int:
         report.site, report.not_moved, report.lost = job.account.name, job.account.not_moved, job.account.lost
         with isolated(report):
             if not job.progress.done:
-                importer.move.Move(transport, job).run()
+                (Arrival if isinstance(job.source, Export) else importer.move.Move)(transport, job).run()
             importer.report.complete(report, transport, job, planner.summary)
         kept = importer.move.read_progress(transport, job.account.name)
         report.state = "imported" if job.progress.done else "unfinished" if kept.source else "refused"

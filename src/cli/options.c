@@ -36,6 +36,7 @@ static const struct option options[] = {
 	{"--keys", NULL, NULL, PLACE(keys), "the certificates and the SSH host key"},
 	{"--lines", "N", "-n", PLACE(lines), "number of last lines to show (50)"},
 	{"--link", "NAME", NULL, PLACE(link), "point this symbolic link at the new files"},
+	{"--listed", NULL, NULL, PLACE(listed), "only the paths of the input, each ended by NUL"},
 	{"--no-wait", NULL, NULL, PLACE(no_wait), "do not wait for the result"},
 	{"--node", "NAME", NULL, PLACE(node), "act as this node of cluster.conf"},
 	{"--path", "PATH", NULL, PLACE(path), "only this file or directory; / for all files"},

@@ -11,7 +11,8 @@
 /* What was on the command line. A value that was not given is NULL. */
 struct client_options {
 	bool json, help, force, no_wait, check, follow, kexec, as_default, yes, replace, stats,
-		watch, back, cluster, database, discard, interim, keys, problems, purged, suspended;
+		watch, back, cluster, database, discard, interim, keys, listed, problems, purged,
+		suspended;
 	bool brief;	     /* no option: `apply` omits what each node would start */
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;

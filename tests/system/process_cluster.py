@@ -46,6 +46,7 @@ pivot_root . old; cd /; umount -l /old; exec /init "$3"
 
 class ProcessCluster(LeaseCluster):
     ROLES, LEASES = NODES, {"db": ("data", "data2"), "nfs": ("data", "data1")}
+    database_key = f"{'B' * 42}A="
 
     def __init__(self, options, sites):
         super().__init__(self.ROLES, dict(self.LEASES), voters=["data1", "php1", "web1"],
@@ -82,7 +83,7 @@ class ProcessCluster(LeaseCluster):
     def start(self, *names):
         for name in names or self.nodes:
             self.start_more = "log gossip monitor metrics@%{metrics-port} %{syslog} " + SERVICES[NODES[name]]
-            self.secrets = f"database-key = {'B' * 42}A=\n" * (NODES[name] != "web") + self.data_secrets * (NODES[name] == "data")
+            self.secrets = f"database-key = {self.database_key}\n" * (NODES[name] != "web") + self.data_secrets * (NODES[name] == "data")
             super().start(name)
 
     def wait_ready(self):

@@ -73,6 +73,7 @@ static void print_file(int fd, const char *name, const char *path, const struct 
 		json_number(&first, "bytes", st->st_size);
 		json_bool(&first, "directory", S_ISDIR(st->st_mode));
 		json_string(&first, "link", leads_to);
+		json_number(&first, "inode", (int64_t)st->st_ino);
 		json_close(&first, '}');
 	} else {
 		printf("%s  %-20s  %s %10lld  %s%s%s%s\n", changed, modified, mode,
@@ -185,21 +186,19 @@ int cmd_files_tar(int argc, char **argv)
 		return EXIT_USAGE;
 	if (target.options.json)
 		return usage_error(argv[0], "found --json, but the output is an archive");
-	char *const words[] = {"/usr/bin/tar",
-			       "--create",
-			       "--file=-",
-			       "--sparse",
-			       "--no-unquote",
-			       "--numeric-owner",
-			       "--format=posix",
-			       "--",
-			       *target.path ? target.path : ".",
-			       NULL};
-	const int code =
-		subprocess_wait(subprocess_start(&(struct subprocess){.argv = words,
-								      .flags = SUBPROCESS_TIED,
-								      .prepare = confine_tar,
-								      .context = target.site}));
+	if (target.options.listed && *target.path)
+		return usage_error(argv[0], "found a PATH and --listed, expected one of them");
+#define TAR "/usr/bin/tar", "--create", "--file=-", "--no-unquote", "--numeric-owner"
+	char *const tree[] = {
+		TAR, "--format=posix", "--sparse", "--", *target.path ? target.path : ".", NULL};
+	/* Each file is whole by itself: the other name of a hard link may not be listed. */
+	char *const listed[] = {TAR,	  "--hard-dereference", "--no-recursion",
+				"--null", "--files-from=-",	NULL};
+	const int code = subprocess_wait(
+		subprocess_start(&(struct subprocess){.argv = target.options.listed ? listed : tree,
+						      .flags = SUBPROCESS_TIED,
+						      .prepare = confine_tar,
+						      .context = target.site}));
 	if (code != 0)
 		log_warnx("the archive is incomplete, or the site has changed a file meanwhile");
 	return code == 0 ? EXIT_FINE : EXIT_NO;

@@ -9,8 +9,9 @@ static const struct verb verbs[] = {
 	 .service = "share-files"},
 	{"files", cmd_files_cat, "cat SITE PATH", "print a file of a site", .role = VERB_ADMIN,
 	 .node = "data", .service = "share-files"},
-	{"files", cmd_files_tar, "tar SITE [PATH]", "print a tar archive of a site's files",
-	 .role = VERB_ADMIN, .node = "data", .service = "share-files", .spread = VERB_ONCE},
+	{"files", cmd_files_tar, "tar SITE [PATH|--listed]",
+	 "print a tar archive of a site's files", .role = VERB_ADMIN, .node = "data",
+	 .service = "share-files", .spread = VERB_ONCE},
 	{0},
 };
 

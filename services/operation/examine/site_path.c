@@ -19,6 +19,8 @@ static const char *foreign_option(const struct client_options *options, const ch
 {
 	if (options->since && strcmp(action, "list") != 0)
 		return "--since";
+	if (options->listed && strcmp(action, "tar") != 0)
+		return "--listed";
 	return options->as_of && strcmp(action, "diff") != 0 ? "--as-of" : NULL;
 }
 

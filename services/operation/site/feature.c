@@ -103,6 +103,8 @@ static const struct verb verbs[] = {
 	 .service = "settings-store"},
 	{"site", cmd_client, "import SOURCE... [KEY=VALUE...] [--replace] [--force] [--yes]",
 	 "move in cPanel archives, or USER@HOST:PATH", .role = VERB_LOCAL},
+	{"site", cmd_client, "export SITE", "print an archive of a site, which `site import` reads",
+	 .role = VERB_LOCAL},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},
 	{"site", cmd_site, "rename SITE NAME [--yes] [--force]",

@@ -11,6 +11,7 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/cmd_upgrade.h"
+#include "services/sites/database/copy.h"
 #include "services/sites/database/crashes.h"
 #include "services/sites/database/credentials.h"
 #include "services/sites/database/dump.h"
@@ -193,6 +194,8 @@ int cmd_database(int argc, char **argv)
 	if (site && (strlen(site) >= NAME_BYTES || *site == '-' ||
 		     site[strspn(site, "abcdefghijklmnopqrstuvwxyz0123456789.-")]))
 		return usage_error(argv[0], "found \"%s\", expected the name of a site", site);
+	if (options.replace && !dumps)
+		return usage_error(argv[0], "found --replace, which only dump takes");
 	if (asks)
 		return show_access(site, options.json);
 	if (!server_is_here())
@@ -209,5 +212,5 @@ int cmd_database(int argc, char **argv)
 	if (!dumps)
 		return load(site, extra, database, &options);
 	answer_is_whole();
-	return dump_print(&database, 1) < 0;
+	return (options.replace ? copy_dump : dump_print)(&database, 1) < 0;
 }

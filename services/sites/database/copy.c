@@ -40,6 +40,19 @@ int copy_write(const struct database *database, int fd)
 	return dump_write(database, preamble, fd);
 }
 
+int copy_dump(const struct database *database, int fd)
+{
+	struct database_facts facts;
+
+	if (facts_ask(&facts, database) < 0)
+		return -1;
+	if (dprintf(fd, EMPTY_DATABASE, facts.collation) < 0) {
+		log_warn("write the dump");
+		return -1;
+	}
+	return dump_print(database, fd);
+}
+
 int copy_write_readable(const struct database *database, int fd)
 {
 	struct database damaged = *database;

@@ -22,6 +22,8 @@
 
 /* -1 with a message printed. */
 int copy_write(const struct database *database, int fd);
+/* The same without gzip, and also into a pipe. */
+int copy_dump(const struct database *database, int fd);
 /* For a way back, and not for a backup: leaves out damaged tables, with a warning. */
 int copy_write_readable(const struct database *database, int fd);
 /* Adds such a file to the folder, whole and synced. Returns its time, or 0 with a message printed. */

@@ -1,5 +1,5 @@
 /*
- * supervisor certificate [show SITE | put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
+ * supervisor certificate [show SITE | get SITE | put SITE [FILE…] | remove SITE | renew SITE] [--json], on a data node: lists the
  * sites' certificates; takes one of the operator's own, a key and its chain in PEM, or gives that
  * up; has those replaced that the cluster gets itself. The service certificates then shows it to visitors.
  */
@@ -278,6 +278,26 @@ static int put(const struct target *place, const struct cluster_share *share,
 	return EXIT_FINE;
 }
 
+/* A self-signed one is of no use elsewhere. Readers of PEM skip the first line. */
+static int get(const struct target *place, const struct cluster_share *share)
+{
+	static char text[PAIR_BYTES_MAX];
+	char path[PAIR_PATH_BYTES];
+	size_t used = 0;
+
+	for (enum pair_kind kind = PAIR_OWN; kind < PAIR_SELF_SIGNED; kind++) {
+		pair_path(path, place->store, share->name, kind);
+		if (access(path, F_OK) < 0 && errno == ENOENT)
+			continue;
+		if (collect(path, text, &used) < 0)
+			return EXIT_NO;
+		printf("kind: %s\n%.*s", pair_kinds[kind], (int)used, text);
+		return EXIT_FINE;
+	}
+	puts("kind: none");
+	return EXIT_FINE;
+}
+
 static int remove_own(const struct target *place, const struct cluster_share *share)
 {
 	char path[PAIR_PATH_BYTES];
@@ -350,10 +370,14 @@ int cmd_certificate(int argc, char **argv)
 	const char *verb = options.arguments > 0 ? options.argument[0] : "";
 	const bool puts_one = options.arguments >= 2 && strcmp(verb, "put") == 0;
 	const bool renews = strcmp(verb, "renew") == 0, shows = strcmp(verb, "show") == 0;
+	const bool gets = strcmp(verb, "get") == 0;
+	if (gets && options.json)
+		return usage_error(argv[0], "found --json, but the output is a file");
 	if (*verb && !puts_one &&
-	    (options.arguments != 2 || (!renews && !shows && strcmp(verb, "remove") != 0)))
-		return usage_error(
-			argv[0], "found %s, expected show, put, remove or renew, and a site", verb);
+	    (options.arguments != 2 || (!renews && !shows && !gets && strcmp(verb, "remove") != 0)))
+		return usage_error(argv[0],
+				   "found %s, expected show, get, put, remove or renew, and a site",
+				   verb);
 	if (open_place(&place) < 0)
 		return EXIT_NO;
 	if (!*verb)
@@ -366,6 +390,8 @@ int cmd_certificate(int argc, char **argv)
 	}
 	if (shows)
 		return list(&place, share, options.json);
+	if (gets)
+		return get(&place, share);
 	if (renews)
 		return renew(&place, share);
 	return puts_one ? put(&place, share, &options) : remove_own(&place, share);

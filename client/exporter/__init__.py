@@ -1,0 +1,1 @@
+"""Takes sites out of a cluster."""
