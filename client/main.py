@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 
-from commands import all_nodes, dashboard, one_node, site, status, support, top
+from commands import all_nodes, dashboard, one_node, several, site, status, support, top
 from connection import clusters, routing
 from connection.clusters import ClientError, UsageError
 from connection.command import Command, parse
@@ -126,6 +126,8 @@ def main() -> int:
             os.execv(os.environ["SUPERVISOR"], ["supervisor", "help", command.verb])
         if command.verb == "cluster":
             return manage_clusters(command)
+        if several.named(command):
+            return several.run(command)
         with contextlib.closing(Transport(clusters.load(command.cluster))) as transport:
             return run(transport, command)
     except ClientError as error:
