@@ -147,14 +147,16 @@ def test_a_site_that_takes_all_nfs_slots_is_throttled(provider):
     def frozen(site):
         return cluster.read("php1", f"/sys/fs/cgroup/supervisor/slice={site}/cgroup.freeze") == "1\n"
 
+    cluster.demo("slow", "data2", "20")  # an emulated php node cannot send requests as fast as a healthy disk takes them
     with concurrent.futures.ThreadPoolExecutor() as beside:
         flood = beside.submit(cluster.ctl, "php1", "run", RANDOM, "--", "php", "-r", FLOOD, timeout=UP_S)
         try:
             provider.until("the alarm", lambda: f"{RANDOM} keeps 16 or more requests" in cluster.ctl("php1", "why").out or flood.done())
             wait_for("a pause of that site", lambda: frozen(RANDOM))
             assert not any(frozen("wordpress.example") for _ in range(20))
-            provider.publish("beside-a-flood")
+            assert cluster.get("/", "wordpress.example", PATIENCE_S)[0] < 400
         finally:
+            cluster.demo("slow", "data2", "0")
             cluster.send("data2", RANDOM, {"calm": b""})
     assert flood.result().code == 0
     provider.until("its end", lambda: "keeps 16" not in cluster.ctl("php1", "why").out)
