@@ -407,7 +407,7 @@ def alive(s):
 
 @pytest.mark.parametrize("packet", [
     b"", b"x", request(STATUS)[:-1], request(STATUS) + b"x", b"\0" * REQUEST.size, b"\xff" * REQUEST.size,
-    request(STATUS, magic=0), request(STATUS, magic=MAGIC + 1), request(0), request(21), request(65535),
+    request(STATUS, magic=0), request(STATUS, magic=MAGIC + 1), request(0), request(1000), request(65535),
     request(STATUS, flags=4), request(START, "sleeper", flags=0x8000), REQUEST.pack(MAGIC, START, 0, 0, b"x" * 64, b""),
     request(SCALE, "sleeper", number=65), request(SCALE, "sleeper", number=-1),
     request(SHUTDOWN, number=4), request(SHUTDOWN, number=-1), b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 100_000,

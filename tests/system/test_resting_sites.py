@@ -130,7 +130,7 @@ def test_a_page_cannot_reach_a_neighbour_and_may_finish_early():
         assert node.tell("/try.php", host="a.example") == [False] * 5
         wait_for("its log", lambda: "for the log" in node.supervised.ctl("log", "php-cgi@a.example").stdout)
         assert "systemd" not in node.supervised.ctl("log", "php-cgi@a.example").stdout
-        assert node.ask("/", host="c.example").status == 503 and services_of(node, "c.example") == []
+        assert node.ask("/", host="c.example").status == 503 and services_of(node, "c.example") == ["share-forget@c.example"]
 
         before = node.supervised.status("php-cgi@b.example")["pid"]
         node.supervised.replace("wake")

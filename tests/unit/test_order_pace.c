@@ -20,9 +20,9 @@ static void new_sites_stay_below_the_limit_and_leave_room_for_renewals(void **st
 	(void)state;
 	assert_non_null(mkdtemp(store));
 	for (time_t now = start; now < start + 3L * 3600; now += 10) {
-		for (; orders < 1000 && pace_wait_s(store, now, false) == 0; orders++)
+		for (; orders < 1000 && pace_next(store, now, true) == 0; orders++)
 			pace_count(store, now);
-		assert_int_equal(pace_wait_s(store, now, true), 0);
+		assert_int_equal(pace_next(store, now, false), 0);
 	}
 	assert_int_equal(tree_remove(AT_FDCWD, store), 0);
 	assert_in_range(orders, 250, 280);

@@ -93,7 +93,7 @@ static const struct key top_keys[] = {
 static const struct verb verbs[] = {
 	{"site", cmd_site, "list", "list the sites", .role = VERB_READ, .node = "any"},
 	{"site", cmd_site, "list --problems", "list each problem of each site", .role = VERB_LOCAL},
-	{"site", cmd_client, "show SITE", "show where a site runs, and what is wrong with it",
+	{"site", cmd_client, "show SITE", "show a site's state and its problems",
 	 .role = VERB_LOCAL},
 	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes] [--force]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
@@ -103,7 +103,7 @@ static const struct verb verbs[] = {
 	 .service = "settings-store"},
 	{"site", cmd_client, "import SOURCE... [KEY=VALUE...] [--replace] [--force] [--yes]",
 	 "move in cPanel archives, or USER@HOST:PATH", .role = VERB_LOCAL},
-	{"site", cmd_client, "export SITE", "print an archive of a site, which `site import` reads",
+	{"site", cmd_client, "export SITE", "print an archive for `site import`",
 	 .role = VERB_LOCAL},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},

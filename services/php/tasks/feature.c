@@ -94,8 +94,8 @@ static const struct variable variables[] = {
 static const struct verb verbs[] = {
 	{"run", cmd_run, "SITE php|sh [ARGUMENT...]", "run a command in a site's sandbox",
 	 .role = VERB_ADMIN, .node = "php", .service = "turn-away"},
-	{"tasks", cmd_tasks, "SITE", "show the last result of each scheduled task",
-	 .role = VERB_READ, .node = "data", .service = "share-dirs"},
+	{"tasks", cmd_tasks, "SITE", "show the last result of each task", .role = VERB_READ,
+	 .node = "data", .service = "share-dirs"},
 	{0},
 };
 

@@ -103,12 +103,11 @@ static const struct variable variables[] = {
 };
 
 static const struct verb verbs[] = {
-	{"mail", cmd_mail, "list [SITE]",
-	 "show each site's mail queue and the relay's last response", .role = VERB_READ,
-	 .node = "data", .service = "share-dirs"},
+	{"mail", cmd_mail, "list [SITE]", "show the queues and the relay's responses",
+	 .role = VERB_READ, .node = "data", .service = "share-dirs"},
 	{"mail", cmd_mail, "log SITE [--since=TIME] [--grep=PATTERN] [--lines=N]",
-	 "show the sent and refused messages, and the script behind each", .role = VERB_READ,
-	 .node = "data", .service = "share-dirs"},
+	 "show each message's result and script", .role = VERB_READ, .node = "data",
+	 .service = "share-dirs"},
 	{"mail", cmd_mail, "queue SITE [--since=TIME] [--grep=PATTERN] [--lines=N]",
 	 "list the waiting and refused messages", .role = VERB_OPERATE, .node = "data",
 	 .service = "share-dirs"},
