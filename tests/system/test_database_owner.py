@@ -4,7 +4,9 @@ import contextlib
 import gzip
 import pathlib
 import re
+import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -36,7 +38,18 @@ class Hosting(Databases):
         self.start_limits()
 
     def start_limits(self):
-        self.limits = self.worker("limits", "limits", SOCKET, str(self.where / "place"))
+        notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        notices.bind(path := str(self.where / f"notify{len(self.processes)}"))
+        threading.Thread(target=self.keep_notices, args=[notices], daemon=True).start()
+        self.start("limits", "nsenter", "-t", str(self.processes[0].pid), "-m", "env", f"NOTIFY_SOCKET={path}",
+                   BINARY, "worker", "database", "limits", SOCKET, str(self.where / "place"))
+        self.limits = self.processes[-1]
+
+    def keep_notices(self, notices):
+        """Alarms are among them."""
+        with notices, open(self.where / "notices", "ab", 0) as file:
+            while True:
+                file.write(notices.recv(1 << 16) + b"\n")
 
     @contextlib.contextmanager
     def command(self, sql, *words):
@@ -151,7 +164,7 @@ def test_a_scratch_database_that_its_owner_has_locked_counts_for_the_size_of_the
     h.as_root("SET GLOBAL innodb_lock_wait_timeout = 1")
     h.owner(1, "CREATE TABLE x SELECT REPEAT('x', 1 << 20) AS a FROM seq_1_to_2;"
                "XA START 'x'; INSERT INTO x VALUES (''); XA END 'x'; XA PREPARE 'x'; NONSENSE", "load")
-    wait_for("the alarm", lambda: "scratch database that cannot be dropped" in h.log("limits"))
+    wait_for("the alarm", lambda: "scratch database that cannot be dropped" in h.log("notices"))
     h.run("truncate", "-s", "15M", f"{h.where}/place/files/{NAME}/large")
     wait_for("the limit", lambda: "denied" in h.ask(SITE, "UPDATE t SET a = a"))
     h.as_root("XA ROLLBACK 'x'; SET GLOBAL innodb_lock_wait_timeout = DEFAULT")

@@ -43,9 +43,9 @@ def generator(directory: pathlib.Path) -> pathlib.Path:
 
 def product_settings() -> tuple[str, str]:
     """The features that `@ocfs2` gives to mkfs, and its mount options."""
-    source = re.sub(r'"\s+"', "", (TOP / "services/storage/ocfs2/ocfs2.c").read_text())
+    source = re.sub(r'"\s+"', "", "".join((TOP / "services/storage/ocfs2" / name).read_text() for name in ("format.c", "ocfs2.c")))
     features, options = re.search(r'"(--fs-features=[^"]+)"', source), re.search(r'CLUSTER_STACK ",([^"]*localalloc[^"]*)"', source)
-    assert features and options, "ocfs2.c has them in another form"
+    assert features and options, "the source has them in another form"
     return features[1], "cluster_stack=pcmk," + options[1] % 2
 
 
