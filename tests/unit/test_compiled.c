@@ -263,7 +263,8 @@ static void test_a_result_that_is_cut_or_changed_is_refused_or_whole(void **stat
 		refused += problem_of(result.bytes, result.size) != NULL;
 		result.bytes[i] ^= 0x82;
 	}
-	assert_in_range(refused, result.size / 3, result.size - 1);
+	/* Any set of ports is a valid one. */
+	assert_in_range(refused, (result.size - (UINT16_MAX + 1) / 8) / 3, result.size - 1);
 	uint8_t *longer = memcpy(calloc(1, result.size + 1), result.bytes, result.size);
 	assert_string_equal(problem_of(longer, result.size + 1), "bytes after the end");
 	free(longer);

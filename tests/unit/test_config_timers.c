@@ -137,8 +137,8 @@ static void what_is_not_there_is_not_shown(void **state)
 
 	assert_int_equal(timers_rules(&with, rule), 9);
 	assert_int_equal(timers_rules(&without, rule), 8);
-	assert_int_equal(timers_values(&with, value), 25);
-	assert_int_equal(timers_values(&without, value), 23);
+	assert_int_equal(timers_values(&with, value), 26);
+	assert_int_equal(timers_values(&without, value), 24);
 	/* What QEMU's migration takes, if nobody has told it otherwise. */
 	assert_true(with.pause >= 300);
 	assert_string_equal(value[1].name, "grant");
