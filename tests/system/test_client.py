@@ -98,11 +98,8 @@ def operated(kind):
     for name in ("passwd", "group"):  # in the overlay
         with open(f"/etc/{name}", "a", encoding="utf-8") as file:
             file.write(re.search(r"_operator:.*\n", pathlib.Path(TOP, "image/root/common/etc", name).read_text())[0])
-    with contextlib.ExitStack() as undo:
-        if not os.path.exists("/data"):
-            os.mkdir("/data")
-            undo.callback(os.rmdir, "/data")
-        cluster = undo.enter_context(kind())
+    os.makedirs("/data", exist_ok=True)  # it stays: removing it would unmount it from the nodes of a test that runs beside this one
+    with kind() as cluster:
         try:
             cluster.prepare()
         except AssertionError:
