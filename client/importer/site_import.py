@@ -47,7 +47,9 @@ class Planner:
     def open_source(self, word: str) -> Source:
         if os.path.exists(word) or not importer.ssh.SOURCE.fullmatch(word):
             archive = importer.cpanel.Archive(word)
-            return Export(word, archive.identity) if importer.exported.is_export(word) else archive
+            if importer.exported.is_export(word):
+                return Export(word, archive.identity)
+            return archive
         databases = " ".join(self.given.get("databases", [])).replace(",", " ").split()
         return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases)
 
