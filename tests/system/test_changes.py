@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import ctypes
 import os
 import pathlib
 import signal
@@ -53,16 +54,18 @@ class Php:
                 self.heard += more
             word, _, self.heard = self.heard.partition(b"\0")
             before.append(word.decode())
-        return [word for word in before[:-1] if word]
+        return [word for word in before[:-1] if word and not word.startswith(".stamp ")]
 
 
 @pytest.fixture(scope="module")
 def shares(tmp_path_factory):
-    """A filesystem of its own, with two shares and what lies beside them."""
+    """A filesystem of its own, with two shares and what lies beside them. Only one on a disk can evict names."""
     where = tmp_path_factory.mktemp("changes")
     shares = where / "data"
     shares.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "none", shares], check=True)
+    if subprocess.run(f"mkfs.ext4 -q -N 60000 -O ^has_journal {where}/disk 300M && mount -o loop {where}/disk {shares}", shell=True, check=False).returncode:
+        subprocess.run(["mount", "-t", "tmpfs", "none", shares], check=True)
+    (where / "disk").unlink(missing_ok=True)
     for name in ("a.example/pages", "b.example", ".beside"):
         (shares / name).mkdir(parents=True)
     (where / "cluster.conf").write_text(CLUSTER.format(here=HERE, data=keygen()["key"], php=keygen()["key"]))
@@ -94,6 +97,49 @@ def test_each_change_of_a_share_is_told(shares):
     assert sorted([*php.hears("a.example"), "a.example"]) in (["a.example"], ["a.example", "a.example/pages"])
     (shares / "b.example/ä\n b").mkdir()
     assert not any("beside" in path for path in php.hears("b.example"))
+
+
+def test_a_file_that_is_written_by_its_handle_is_told_by_its_owner(shares):
+    """NFS clients do that. After a takeover the kernel knew no name of the file, and the change was not told."""
+    if subprocess.check_output(["stat", "-f", "-c", "%T", shares], text=True) == "tmpfs\n":
+        pytest.skip("no loop device")
+    libc, page = ctypes.CDLL(None), shares / "a.example/by-handle.php"
+    php = Php(1010)
+    php.hears("")
+    page.touch()
+    os.chown(page, 1001, 1001)
+    (shares / "b.example/mark").write_text("1")
+    php.hears("b.example/mark")
+    handle = ctypes.create_string_buffer((128).to_bytes(4, "little"), 136)
+    assert libc.name_to_handle_at(-100, bytes(page), handle, ctypes.byref(ctypes.c_int()), 0) == 0
+    subprocess.run(["mount", "-o", "remount", shares], check=True)  # drops the names, as services/nfs/share/forget.c does
+    root = os.open(shares, os.O_RDONLY)
+    with open(libc.open_by_handle_at(root, handle, os.O_WRONLY), "wb", buffering=0) as file:
+        os.close(root)
+        file.write(b"new")
+        (shares / "b.example/first").write_text("1")
+        assert ".user 1001" in php.hears("b.example/first")
+        page.stat()  # as a php node does when it has forgotten the site
+        file.write(b"newer")
+        (shares / "b.example/second").write_text("1")
+        assert "a.example/by-handle.php" in php.hears("b.example/second")
+
+
+def test_only_a_renamed_directory_costs_a_site_its_cache(shares):
+    php = Php(1011)
+    php.hears("")
+    site = shares / "a.example"
+    for name in ("old", "new"):
+        (site / name).write_text(name)
+    os.link(site / "new", site / "link")
+    (site / "new").replace(site / "old")
+    (site / "old").unlink()
+    (site / "folder").mkdir()
+    (shares / "b.example/third").write_text("1")
+    assert not any(path.startswith(".user") for path in php.hears("b.example/third"))
+    (site / "folder").rename(site / "renamed")
+    (shares / "b.example/fourth").write_text("1")
+    assert ".user 0" in php.hears("b.example/fourth")
 
 
 def test_where_nothing_changes_that_is_told_again_and_again(shares):
@@ -156,4 +202,4 @@ def test_a_path_that_is_too_long_stops_nothing(shares):
         folder = below
     os.close(folder)
     (shares / "b.example/after").touch()
-    assert all(path.startswith("a.example") for path in php.hears("b.example"))
+    assert {path.partition("/")[0] for path in php.hears("b.example")} == {"a.example", ".user 0"}

@@ -96,6 +96,20 @@ def test_a_site_does_not_rest_while_a_page_works_after_its_response():
         assert node.path("a.example", "done.txt").exists()
 
 
+def test_used_workers_are_replaced_after_an_idle_minute_and_shared_memory_stays():
+    with Front(sites(a="", b=""), idle_stop="1h") as node:
+        node.file("a.example", "job.php", HOLD.replace("<?php", "<?php ignore_user_abort(true); fastcgi_finish_request();"))
+        node.file("b.example", "since.php", "<?php apcu_add('since', hrtime(true)); echo apcu_fetch('since');")
+        assert node.ask("/job.php", "a.example").status == 200
+        since = node.tell("/since.php")
+        busy, idle = (node.supervised.outside(node.supervised.status(f"php-cgi@{name}.example")["pid"]) for name in "ab")
+        working, used = (set(children_of_all()[main]) for main in (busy, idle))
+        wait_for("new workers", lambda: (now := set(children_of_all().get(idle, ()))) and not now & used, 200)
+        assert node.tell("/since.php") == since
+        assert working <= set(children_of_all()[busy])
+        (node.path("a.example") / "go").touch()
+
+
 def test_never_only_stops_the_timer_unless_the_site_shares_its_user():
     """php-fpm may send signals, which would reach the other site of that user."""
     node = Front(sites(a="idle-stop = never"), idle_stop="1s")

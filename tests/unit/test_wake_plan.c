@@ -29,7 +29,7 @@ static const char *verdicts(uint64_t available_mib, struct sleeper site[SITES])
 
 	plan_decide(&room, site, SITES);
 	for (size_t i = 0; i < SITES; i++)
-		text[i] = "-WRS"[site[i].verdict];
+		text[i] = "-WRSN"[site[i].verdict];
 	return text;
 }
 
@@ -39,6 +39,16 @@ static void a_site_rests_after_its_time_unless_it_is_busy(void **state)
 
 	(void)state;
 	assert_string_equal(verdicts(500, site), "-R-");
+}
+
+static void a_used_site_gets_new_workers_after_an_idle_minute(void **state)
+{
+	struct sleeper site[] = {AWAKE(1, NOW_MS - PLAN_RENEW_MS),
+				 AWAKE(1, NOW_MS - PLAN_RENEW_MS + 1), AWAKE(1, 1)};
+
+	(void)state;
+	site[0].worn = site[1].worn = true;
+	assert_string_equal(verdicts(500, site), "N--");
 }
 
 static void the_last_room_goes_to_the_client_that_came_first(void **state)
@@ -84,6 +94,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_site_rests_after_its_time_unless_it_is_busy),
+		cmocka_unit_test(a_used_site_gets_new_workers_after_an_idle_minute),
 		cmocka_unit_test(the_last_room_goes_to_the_client_that_came_first),
 		cmocka_unit_test(an_unused_site_makes_room),
 		cmocka_unit_test(an_unused_site_makes_room_for_a_third_start),

@@ -124,7 +124,7 @@ static void start_nfs(void)
 	put("/proc/fs/nfsd/nfsv4gracetime", "10\n");
 	put("/proc/fs/nfsd/threads", "4\n");
 	need(mount("127.0.0.1:/", "/waiting", "nfs4", MS_NOATIME,
-		   NFS_OPTIONS "lookupcache=all,actimeo=300,nocto,write=wait") == 0 &&
+		   NFS_OPTIONS "lookupcache=all,actimeo=86400,nocto,write=wait") == 0 &&
 		     mount("127.0.0.1:/", "/caching", "nfs4", MS_NOATIME,
 			   NFS_OPTIONS "lookupcache=pos,actimeo=2") == 0,
 	     "mount nfs4");

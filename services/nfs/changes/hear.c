@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/stat.h>
 #include <poll.h>
 #include <stdio.h>
@@ -10,16 +11,17 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "services/nfs/changes/changes.h"
 #include "services/nfs/nfsd/members.h"
+#include "services/web/lighttpd/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
-#include "src/kernel/kernel_file.h"
 #include "src/site/site.h"
 #include "src/worker/worker.h"
 
@@ -29,9 +31,6 @@
 #define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
 #define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
 #define BOOTING_MS  6000 /* more than a try that times out, and the next one */
-#define CACHES	    "/proc/sys/vm/drop_caches"
-#define SILENTLY    "4" /* from now on, no word of that in the kernel's log */
-#define NAMES	    "2" /* what is known of files and names */
 
 struct teller {
 	struct cluster_node node;
@@ -43,6 +42,7 @@ struct teller {
 	uint64_t booting_until_ms;
 	char heard[HEARD_BYTES];
 	size_t bytes;
+	char stamp[CHANGES_STAMP_BYTES]; /* of the next path; "": none */
 };
 
 /* Who asks the server of a share may wait for it: so each share has a process of its own, while there is
@@ -61,19 +61,11 @@ struct hearer {
 	int signals;
 	int members; /* -1: nobody is known to be dead */
 	bool dead[CLUSTER_NODES_MAX];
-	bool missed; /* a change, perhaps, since all was forgotten */
+	bool missed;				    /* a change, perhaps, since all was forgotten */
+	bool stale[CLUSTER_SHARES_MAX], some_stale; /* the same for one site */
 	uint64_t forgot_ms;
 	char said[256];
 };
-
-/* The kernel asks the file servers anew for whatever is needed. */
-static void forget(struct hearer *h)
-{
-	if (kernel_file_write(CACHES, NAMES) < 0)
-		fatal("write %s", CACHES);
-	h->missed = false;
-	h->forgot_ms = loop_now_ms();
-}
 
 /* ---- what has changed */
 
@@ -82,13 +74,28 @@ static const char *next_of(const char *path)
 	return path + strlen(path) + 1;
 }
 
-/* Each path is written at once, and so read whole, but for the last one that there is room for. */
+/* A record is a stamp, a space and a path. */
+static void revalidate(const char *record)
+{
+	const size_t length = strcspn(record, " ");
+	const char *path = record + length + (record[length] != '\0');
+	char cached[CHANGES_STAMP_BYTES];
+	struct statx known;
+
+	if (length > 0 && changes_stamp(AT_FDCWD, path, cached) == 0 && strlen(cached) == length &&
+	    memcmp(cached, record, length) == 0)
+		return;
+	/* Only the attributes: what this node has not written yet is not waited for. */
+	syscall(SYS_statx, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MODE,
+		&known);
+}
+
+/* Each record is written at once, and so read whole, but for the last one that there is room for. */
 static _Noreturn void ask(int paths)
 {
 	static char heard[HEARD_BYTES];
 	struct pollfd wait = {.fd = paths, .events = POLLIN};
 	size_t bytes = 0;
-	struct statx known;
 
 	while (poll(&wait, 1, IDLE_MS) > 0 || bytes > 0) {
 		const ssize_t count = read(paths, heard + bytes, sizeof(heard) - bytes);
@@ -96,10 +103,8 @@ static _Noreturn void ask(int paths)
 			break;
 		bytes += (size_t)count;
 		const char *path = heard, *const end = memrchr(heard, '\0', bytes);
-		/* Only the attributes: what this node has not written yet is not waited for. */
 		for (; end && path <= end; path = next_of(path))
-			syscall(SYS_statx, AT_FDCWD, path,
-				AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MODE, &known);
+			revalidate(path);
 		bytes -= (size_t)(path - heard);
 		memmove(heard, path, bytes);
 	}
@@ -121,34 +126,93 @@ static void begin_asking(const struct hearer *h, struct asker *asker,
 	ask(asker->paths[0]);
 }
 
-/* The directory is read, because a look at the mount itself could wait for its server. */
-static bool has_mount_point(const struct hearer *h, const struct cluster_share *share)
+static bool is_mounted(const struct cluster_share *share)
 {
-	static ino_t listed[CLUSTER_SHARES_MAX];
+	const struct sockaddr_un address = changes_forget_address(share->name);
 
-	return sites_listed(h->context.cluster, AT_FDCWD, h->directory, "", listed) < 0 ||
-	       listed[share - h->context.cluster->share];
+	return access(address.sun_path, F_OK) == 0;
 }
 
-static void ask_for(struct hearer *h, const char *path)
+/* False: the record does not fit. */
+static bool pass_on(struct hearer *h, const struct cluster_share *share, const char *stamp,
+		    const char *path)
+{
+	struct asker *asker = &h->asker[share - h->context.cluster->share];
+	char record[PIPE_BUF];
+	const size_t bytes = (size_t)snprintf(record, sizeof(record), "%s %s", stamp, path) + 1;
+
+	if (asker->paths[0] == 0 && pipe2(asker->paths, O_CLOEXEC | O_NONBLOCK) < 0)
+		fatal("pipe");
+	if (asker->pid == 0)
+		begin_asking(h, asker, share);
+	return bytes <= sizeof(record) && write(asker->paths[1], record, bytes) == (ssize_t)bytes;
+}
+
+/* A name that is in use is not forgotten. That is always so for the mount, and often for the way to the site's pages. */
+static void forget_site(struct hearer *h, const struct cluster_share *share)
+{
+	const struct sockaddr_un to = changes_forget_address(share->name);
+	char path[PATH_MAX];
+
+	if (!is_mounted(share))
+		return;
+	/* A new socket each time: unread datagrams count against the sender. */
+	const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (sendto(fd, "", 1, MSG_DONTWAIT, (const struct sockaddr *)&to, sizeof(to)) < 0 &&
+	    errno != EAGAIN && errno != ENOENT && errno != ECONNREFUSED)
+		fatal("send to %s", to.sun_path);
+	close(fd);
+	snprintf(path, sizeof(path), "%s%s/", share->name, web_site(share)->root);
+	for (char *slash = NULL; (slash = strrchr(path, '/'));) {
+		*slash = '\0';
+		pass_on(h, share, "", path);
+	}
+}
+
+static void forget(struct hearer *h)
 {
 	const struct cluster *cluster = h->context.cluster;
-	const size_t bytes = strlen(path) + 1;
+
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (h->missed || h->stale[i])
+			forget_site(h, &cluster->share[i]);
+	memset(h->stale, 0, sizeof(h->stale));
+	h->missed = h->some_stale = false;
+	h->forgot_ms = loop_now_ms();
+}
+
+static void note_stale(struct hearer *h, const struct cluster_share *share)
+{
+	h->some_stale = h->stale[share - h->context.cluster->share] = true;
+}
+
+static void ask_for(struct hearer *h, const char *stamp, const char *path)
+{
 	char name[NAME_BYTES];
 
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(path, "/"), path);
-	const struct cluster_share *share = cluster_find_share(cluster, name);
-	if (!share || !changes_count(share))
+	const struct cluster_share *share = cluster_find_share(h->context.cluster, name);
+	if (share && is_mounted(share) && !pass_on(h, share, stamp, path))
+		note_stale(h, share);
+}
+
+static void take(struct hearer *h, struct teller *t, const char *record)
+{
+	const struct cluster *cluster = h->context.cluster;
+
+	if (strncmp(record, CHANGES_STAMP, strlen(CHANGES_STAMP)) == 0) {
+		snprintf(t->stamp, sizeof(t->stamp), "%s", record + strlen(CHANGES_STAMP));
 		return;
-	struct asker *asker = &h->asker[share - cluster->share];
-	if (asker->pid == 0 && site_can_rest(share) && !has_mount_point(h, share))
-		return;
-	if (asker->paths[0] == 0 && pipe2(asker->paths, O_CLOEXEC | O_NONBLOCK) < 0)
-		fatal("pipe");
-	if (write(asker->paths[1], path, bytes) != (ssize_t)bytes)
-		h->missed = true;
-	if (asker->pid == 0)
-		begin_asking(h, asker, share);
+	}
+	if (strncmp(record, CHANGES_USER, strlen(CHANGES_USER)) == 0) {
+		const unsigned long user = strtoul(record + strlen(CHANGES_USER), NULL, 10);
+		for (size_t i = 0; i < cluster->share_count; i++)
+			if (cluster->share[i].user == user && is_mounted(&cluster->share[i]))
+				note_stale(h, &cluster->share[i]);
+	} else {
+		ask_for(h, t->stamp, record);
+	}
+	t->stamp[0] = '\0';
 }
 
 static bool has_paths(const struct asker *asker)
@@ -168,6 +232,7 @@ static void follow_signals(struct hearer *h, int wait_ms)
 {
 	if (worker_wait(&h->context, h->signals, wait_ms) == WORKER_STOP)
 		exit(0);
+	h->missed |= h->some_stale; /* the sites may have other numbers now */
 	for (struct asker *asker = h->asker; asker < h->asker + CLUSTER_SHARES_MAX; asker++)
 		if (asker->paths[0]) {
 			h->missed |= has_paths(asker);
@@ -203,6 +268,7 @@ static void leave(struct teller *t)
 	t->fd = -1;
 	t->told = false;
 	t->bytes = 0;
+	t->stamp[0] = '\0';
 	t->until_ms = loop_now_ms() + AGAIN_MS;
 }
 
@@ -251,7 +317,7 @@ static void hear(struct hearer *h, struct teller *t)
 	t->told = true;
 	t->until_ms = loop_now_ms() + UNTOLD_MS;
 	for (; start <= last; start = next_of(start))
-		ask_for(h, start);
+		take(h, t, start);
 	t->bytes -= (size_t)(last + 1 - t->heard);
 	memmove(t->heard, last + 1, t->bytes);
 }
@@ -306,7 +372,7 @@ static void turn(struct hearer *h)
 	struct pollfd wait[2 + TELLERS_MAX] = {{.fd = h->members, .events = POLLIN},
 					       {.fd = h->signals, .events = POLLIN}};
 	const uint64_t now_ms = loop_now_ms();
-	uint64_t due_ms = (h->missed ? h->forgot_ms : now_ms) + UNTOLD_MS;
+	uint64_t due_ms = (h->missed || h->some_stale ? h->forgot_ms : now_ms) + UNTOLD_MS;
 
 	for (size_t i = 0; i < h->count; i++) {
 		wait[2 + i] = (struct pollfd){.fd = h->teller[i].fd, .events = POLLIN};
@@ -321,7 +387,7 @@ static void turn(struct hearer *h)
 	for (size_t i = 0; i < h->count; i++)
 		follow(h, &h->teller[i], wait[2 + i].revents != 0, now_ms);
 	reap(h);
-	if (h->missed && loop_now_ms() - h->forgot_ms >= UNTOLD_MS)
+	if ((h->missed || h->some_stale) && loop_now_ms() - h->forgot_ms >= UNTOLD_MS)
 		forget(h);
 	say(h);
 }
@@ -345,10 +411,8 @@ int changes_hear(const char *directory)
 	worker_load(&h.context);
 	if (strcmp(h.context.self->role, "php") != 0)
 		return 69;
-	const int sign = open(CHANGES_HEARD, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-	if (sign < 0)
+	if (mkdir(CHANGES_HEARD, 0700) < 0 && errno != EEXIST)
 		fatal("make %s", CHANGES_HEARD);
-	close(sign);
 	worker_ready();
 	const struct cluster *cluster = h.context.cluster;
 	for (size_t i = 0; i < cluster->node_count && h.count < TELLERS_MAX; i++)
@@ -356,7 +420,6 @@ int changes_hear(const char *directory)
 			h.teller[h.count++] =
 				(struct teller){.node = cluster->node[i], .index = i, .fd = -1};
 	h.members = members_watch();
-	kernel_file_write(CACHES, SILENTLY);
 	for (;;) {
 		while (is_needed(h.context.cluster))
 			turn(&h);

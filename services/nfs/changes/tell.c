@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -25,10 +26,19 @@
 #define REST_MS	      50 /* meanwhile the kernel makes one of many changes of a file */
 #define HANDLE_BYTES  128
 #define BACKLOG_MS    30000
-#define BACKLOG_BYTES 8192
+#define BACKLOG_BYTES 16384
 
 #define OF_NAMES (FAN_CREATE | FAN_DELETE | FAN_MOVED_FROM | FAN_MOVED_TO)
 #define OF_FILES (FAN_MODIFY | FAN_ATTRIB)
+
+/* A file or directory that an event has named by its handle. */
+struct place {
+	unsigned char handle[HANDLE_BYTES];
+	size_t handle_bytes; /* 0: none */
+	int fd;		     /* -1: none */
+	char path[PATH_MAX]; /* below the sites' directory; "": unknown or too long */
+	bool names_told;     /* each path may cost each php node a request to the file server */
+};
 
 struct teller {
 	struct worker_context context;
@@ -42,11 +52,7 @@ struct teller {
 	char backlog[BACKLOG_BYTES]; /* all paths since the start */
 	size_t backlog_bytes;
 	uint64_t backlog_until_ms;
-	/* The directory that was looked for last, in this turn. */
-	unsigned char handle[HANDLE_BYTES];
-	size_t handle_bytes; /* 0: none */
-	char path[PATH_MAX]; /* "": it is no share's, or is no more */
-	bool names_told;     /* each path costs each php node a request to the file server */
+	struct place folder; /* the last one of this turn */
 };
 
 static void drop(int *fd)
@@ -74,66 +80,135 @@ static void flush(struct teller *t)
 	t->out_bytes = t->last = 0;
 }
 
-static void tell(struct teller *t, const char *name)
+static void put(struct teller *t, const char *kind, const char *text)
 {
-	const size_t most = strlen(t->path) + 1 + strlen(name) + 1;
+	const size_t bytes = strlen(kind) + strlen(text) + 1;
 
-	if (t->out_bytes + most > sizeof(t->out))
+	if (t->out_bytes + bytes > sizeof(t->out))
 		flush(t);
-	char *to = t->out + t->out_bytes;
-	const int count = snprintf(to, most, "%s%s%s", t->path, name[0] ? "/" : "", name);
-	if (t->out_bytes > 0 && strcmp(t->out + t->last, to) == 0)
-		return;
 	t->last = t->out_bytes;
-	t->out_bytes += (size_t)count + 1;
+	t->out_bytes += (size_t)snprintf(t->out + t->last, bytes, "%s%s", kind, text) + 1;
 }
 
-/* The path of a directory below the one of the shares. What belongs to no share has a name with a
- * dot. */
-static void find(struct teller *t, const struct file_handle *handle)
+static void tell_user(struct teller *t, const struct place *place)
+{
+	struct stat status;
+	char user[32];
+
+	if (fstat(place->fd, &status) < 0 || status.st_nlink == 0)
+		return;
+	snprintf(user, sizeof(user), CHANGES_USER "%u", status.st_uid);
+	if (t->out_bytes == 0 || strcmp(t->out + t->last, user) != 0)
+		put(t, "", user);
+}
+
+/* An empty name stands for the place itself. */
+static void tell(struct teller *t, const struct place *place, const char *name)
+{
+	char path[PATH_MAX + NAME_MAX + 1], stamp[CHANGES_STAMP_BYTES];
+
+	if (!place->path[0]) {
+		tell_user(t, place);
+		return;
+	}
+	snprintf(path, sizeof(path), "%s%s%s", place->path, name[0] ? "/" : "", name);
+	if (t->out_bytes > 0 && strcmp(t->out + t->last, path) == 0)
+		return;
+	if (changes_stamp(place->fd, name, stamp) == 0)
+		put(t, CHANGES_STAMP, stamp);
+	else if (errno == ENOENT)
+		return; /* its directory has changed too */
+	put(t, "", path);
+}
+
+static void leave_place(struct place *place)
+{
+	if (place->fd >= 0)
+		drop(&place->fd);
+	place->handle_bytes = 0;
+}
+
+/*
+ * False: it is gone, or belongs to no site. The latter has a name with a dot.
+ *
+ * The kernel knows no path of a file that a client has opened by its handle, after a takeover or
+ * when the name was evicted.
+ */
+static bool find(const struct teller *t, struct place *place, const struct file_handle *handle)
 {
 	const size_t bytes = sizeof(*handle) + handle->handle_bytes, top = strlen(t->directory);
 	char link[64], path[PATH_MAX];
 
-	if (bytes == t->handle_bytes && memcmp(t->handle, handle, bytes) == 0)
-		return;
-	t->path[0] = '\0';
-	t->names_told = false;
-	t->handle_bytes = bytes <= sizeof(t->handle) ? bytes : 0;
-	memcpy(t->handle, handle, t->handle_bytes);
-	const int fd = (int)syscall(SYS_open_by_handle_at, t->root, handle, O_PATH | O_CLOEXEC);
-	if (fd < 0)
-		return; /* it is no more: of that its parent tells */
-	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	if (bytes == place->handle_bytes && memcmp(place->handle, handle, bytes) == 0)
+		return place->fd >= 0;
+	leave_place(place);
+	place->path[0] = '\0';
+	place->names_told = false;
+	place->handle_bytes = bytes <= sizeof(place->handle) ? bytes : 0;
+	memcpy(place->handle, handle, place->handle_bytes);
+	place->fd = (int)syscall(SYS_open_by_handle_at, t->root, handle, O_PATH | O_CLOEXEC);
+	if (place->fd < 0)
+		return false;
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", place->fd);
 	const ssize_t count = readlink(link, path, sizeof(path) - 1);
-	close(fd);
-	if (count <= (ssize_t)top + 1 || memcmp(path, t->directory, top) != 0 || path[top] != '/' ||
-	    path[top + 1] == '.')
-		return;
+	if (count < (ssize_t)top || memcmp(path, t->directory, top) != 0)
+		return true;
 	path[count] = '\0';
-	strcpy(t->path, path + top + 1);
+	if (path[top] != '/' || path[top + 1] == '.')
+		drop(&place->fd);
+	else
+		snprintf(place->path, sizeof(place->path), "%s", path + top + 1);
+	return place->fd >= 0;
+}
+
+static void take_named(struct teller *t, uint64_t mask, const struct file_handle *handle)
+{
+	const char *name = (const char *)handle->f_handle + handle->handle_bytes;
+
+	if (!find(t, &t->folder, handle))
+		return;
+	if ((mask & OF_NAMES) && !t->folder.names_told) {
+		tell(t, &t->folder, "");
+		t->folder.names_told = true;
+	}
+	if (mask & OF_FILES)
+		tell(t, &t->folder, strcmp(name, ".") == 0 ? "" : name);
+	/* The paths that were just told of its files may have led nowhere. */
+	if ((mask & FAN_MOVED_TO) && (mask & FAN_ONDIR))
+		tell_user(t, &t->folder);
+}
+
+static void take_nameless(struct teller *t, const struct file_handle *handle)
+{
+	struct place file = {.fd = -1};
+	struct stat status;
+
+	if (find(t, &file, handle) && fstat(file.fd, &status) == 0 && status.st_nlink > 0)
+		tell(t, &file, "");
+	leave_place(&file);
 }
 
 static void take(struct teller *t, const struct fanotify_event_metadata *event, const char *start)
 {
 	const char *const end = start + event->event_len;
-	const char *at = start + event->metadata_len;
+	const struct file_handle *named = NULL, *nameless = NULL;
 
-	while (at + sizeof(struct fanotify_event_info_fid) < end) {
+	for (const char *at = start + event->metadata_len;
+	     at + sizeof(struct fanotify_event_info_fid) < end;) {
 		const struct fanotify_event_info_fid *info = (const void *)at;
-		const struct file_handle *handle = (const void *)info->handle;
-		const char *name = (const char *)handle->f_handle + handle->handle_bytes;
+		if (info->hdr.info_type == FAN_EVENT_INFO_TYPE_DFID_NAME)
+			named = (const void *)info->handle;
+		if (info->hdr.info_type == FAN_EVENT_INFO_TYPE_FID)
+			nameless = (const void *)info->handle;
 		at += info->hdr.len;
-		if (info->hdr.info_type != FAN_EVENT_INFO_TYPE_DFID_NAME)
-			continue;
-		find(t, handle);
-		if (t->path[0] && (event->mask & OF_NAMES) && !t->names_told) {
-			tell(t, "");
-			t->names_told = true;
-		}
-		if (t->path[0] && (event->mask & OF_FILES))
-			tell(t, strcmp(name, ".") == 0 ? "" : name);
 	}
+	/* To look for a deleted file would cost a cluster lock. Its directory has changed too. */
+	if (event->mask & FAN_DELETE_SELF)
+		return;
+	if (named)
+		take_named(t, event->mask, named);
+	else if (nameless)
+		take_nameless(t, nameless);
 }
 
 /* The kernel's queue has overflowed. A php node that must connect again forgets what it knows. */
@@ -174,12 +249,14 @@ static bool read_events(struct teller *t)
 
 static void watch(struct teller *t)
 {
-	t->events = (int)syscall(
-		SYS_fanotify_init,
-		FAN_CLASS_NOTIF | FAN_REPORT_DFID_NAME | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY);
+	t->events = (int)syscall(SYS_fanotify_init,
+				 FAN_CLASS_NOTIF | FAN_REPORT_FID | FAN_REPORT_DFID_NAME |
+					 FAN_CLOEXEC | FAN_NONBLOCK,
+				 O_RDONLY);
 	if (t->events < 0 ||
 	    syscall(SYS_fanotify_mark, t->events, FAN_MARK_ADD | FAN_MARK_FILESYSTEM,
-		    (uint64_t)(OF_NAMES | OF_FILES | FAN_ONDIR), AT_FDCWD, t->directory) < 0)
+		    (uint64_t)(OF_NAMES | OF_FILES | FAN_DELETE_SELF | FAN_ONDIR), AT_FDCWD,
+		    t->directory) < 0)
 		fatal("watch %s", t->directory);
 }
 
@@ -276,8 +353,8 @@ static void turn(struct teller *t)
 		return;
 	poll(NULL, 0, REST_MS);
 	for (bool more = true; more; flush(t)) {
-		t->handle_bytes = 0;
 		more = read_events(t);
+		leave_place(&t->folder);
 	}
 }
 
@@ -286,6 +363,7 @@ int changes_tell(const char *directory)
 	static struct teller t;
 
 	t.directory = directory;
+	t.folder.fd = -1;
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		t.client[i] = -1;
 	worker_load_only(&t.context, NULL);

@@ -33,6 +33,7 @@
 #include "services/nfs/changes/changes.h"
 #include "services/storage/quota/feature.h"
 #include "services/nfs/share/feature.h"
+#include "services/nfs/share/forget.h"
 #include "services/nfs/share/moved.h"
 #include "services/nfs/share/server_probe.h"
 #include "services/nfs/share/silence.h"
@@ -43,7 +44,6 @@
 #include "src/base/subprocess.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
-#include "src/kernel/kernel_file.h"
 
 #define PATH_BYTES	    320
 #define CONNECT_TIMEOUT_MS  1000
@@ -162,8 +162,14 @@ static int umount_within(const char *directory, int flags, int timeout_ms)
 	return mount_within(&away, timeout_ms);
 }
 
+static bool is_sticky(const struct worker_context *context, const struct cluster_share *share)
+{
+	return strcmp(context->self->role, "php") == 0 && changes_count(share);
+}
+
+/* `told`: `hear-changes` keeps the mount's cache right. */
 static int mount_share(const struct worker_context *context, const struct cluster_share *share,
-		       struct in_addr address, const char *directory)
+		       struct in_addr address, const char *directory, bool told)
 {
 	char server[INET_ADDRSTRLEN], client[INET_ADDRSTRLEN], source[PATH_BYTES], data[512];
 	unsigned long flags = MS_NOATIME | MS_NOSUID | MS_NODEV | MS_NOEXEC;
@@ -175,8 +181,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	}
 	/* A forced unmount does not reach the mounts below the root, so their calls must time out. */
 	const bool is_root = share->name[0] == '\0';
-	const bool stays = strcmp(context->self->role, "php") == 0 && changes_count(share);
-	const bool told = stays && access(CHANGES_HEARD, F_OK) == 0;
+	const bool stays = is_sticky(context, share);
 	/* PHP ignores the result of close(2), so write(2) itself must report the quota. */
 	const bool waits = strcmp(context->self->role, "php") == 0 && quota_site(share)->bytes > 0;
 	bool cached = strcmp(context->self->role, "web") != 0 && cache_is_active();
@@ -208,7 +213,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 			 "vers=4.%d,proto=tcp,port=%d,%s,timeo=50,retrans=2,rsize=1048576,"
 			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s%s",
 			 minor, NFS_PORT, is_root ? "soft" : "hard", stays ? "all" : "pos",
-			 told ? "actimeo=300,nocto" : "actimeo=2", server, client,
+			 told ? "actimeo=86400,nocto" : "actimeo=2", server, client,
 			 cached ? ",fsc" : "", waits ? ",write=wait" : "",
 			 flags & MS_RDONLY ? ",nosharecache" : "");
 		const struct mounting there = {source, directory, data, flags};
@@ -446,12 +451,16 @@ static int serve(const struct worker_context *context, const struct cluster_shar
 	}
 	set_sign(&mounted, true);
 	/* Until it is mounted, SIGTERM just ends this process, wherever it waits. */
-	int result = mount_share(context, share, address, directory);
+	const int stale = is_sticky(context, share) ? forget_listen(name) : -1;
+	int result = mount_share(context, share, address, directory, stale >= 0);
 	int signals = worker_stop_signals();
 	if (result != 0)
 		return result;
+	const pid_t forgetter = stale >= 0 ? forget_start(stale, directory) : 0;
 	const bool told =
 		signals < 0 || watch(&mounted, context->self->address.address, address, signals);
+	if (forgetter)
+		forget_stop(forgetter, name);
 	result = umount_share(directory) != 0 || !told;
 	if (site_can_rest(share)) {
 		rmdir(directory);
@@ -493,11 +502,4 @@ int share_root_worker(int argc, char **argv)
 		return 2;
 	snprintf(name, sizeof(name), SITES_AT "%s", root.address->name);
 	return serve(&context, &root, "/srv", name);
-}
-
-int share_forget_worker(int argc, char **argv)
-{
-	(void)argc;
-	(void)argv;
-	return kernel_file_write("/proc/sys/vm/drop_caches", "2") < 0;
 }

@@ -47,6 +47,15 @@ static void make_room(struct room *room, struct sleeper *site, size_t count, boo
 	room->evicted_ms = room->now_ms;
 }
 
+static enum verdict by_time(const struct sleeper *site, uint64_t now_ms)
+{
+	if (!site->awake || site->busy)
+		return VERDICT_NONE;
+	if (now_ms >= site->until_ms)
+		return VERDICT_REST;
+	return site->worn && now_ms >= site->used_ms + PLAN_RENEW_MS ? VERDICT_RENEW : VERDICT_NONE;
+}
+
 void plan_decide(struct room *room, struct sleeper *site, size_t count)
 {
 	const uint64_t reserve = MAX(RESERVE_MIN_BYTES, room->total_bytes / RESERVE_DIVISOR);
@@ -54,8 +63,7 @@ void plan_decide(struct room *room, struct sleeper *site, size_t count)
 	size_t awake = 0, starting = 0;
 
 	for (struct sleeper *s = site; s < site + count; s++) {
-		s->verdict = s->awake && !s->busy && room->now_ms >= s->until_ms ? VERDICT_REST
-										 : VERDICT_NONE;
+		s->verdict = by_time(s, room->now_ms);
 		awake += s->awake;
 		starting += s->awake && room->now_ms < s->starting_until_ms;
 	}

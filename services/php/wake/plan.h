@@ -10,6 +10,7 @@
  * 4. Without room, the site that was unused for longest rests early. One in each round: the memory
  *    takes a moment to become free.
  * 5. If half of the reserve is gone and all sites are in use, the one that woke last is stopped.
+ * 6. A site gets new workers after an idle minute. A used one keeps the heap of its largest page.
  */
 #ifndef SUPERVISOR_SERVICES_WAKE_PLAN_H
 #define SUPERVISOR_SERVICES_WAKE_PLAN_H
@@ -21,14 +22,16 @@
 #define PLAN_SITE_BYTES	 (UINT64_C(16) << 20)
 #define PLAN_STARTING_MS 5000
 #define PLAN_IN_USE_MS	 3000 /* after a request */
-#define PLAN_EVICT_MS	 500  /* between two rounds of rules 4 and 5 */
+#define PLAN_RENEW_MS	 60000
+#define PLAN_EVICT_MS	 500 /* between two rounds of rules 4 and 5 */
 
-enum verdict { VERDICT_NONE, VERDICT_WAKE, VERDICT_REST, VERDICT_STOP };
+enum verdict { VERDICT_NONE, VERDICT_WAKE, VERDICT_REST, VERDICT_STOP, VERDICT_RENEW };
 
 struct sleeper {
 	bool awake;
 	bool busy; /* with a request, a session or a task */
 	bool task_due;
+	bool worn;	     /* used since it last got new workers */
 	uint64_t wanted_ms;  /* since when a client waits; 0: none does */
 	uint64_t changed_ms; /* when it last woke or came to rest */
 	uint64_t starting_until_ms, used_ms, until_ms;

@@ -1,11 +1,13 @@
 #include "services/php/wake/probe.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "services/php/processes/process.h"
 #include "services/php/wake/steer.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/subprocess.h"
@@ -51,13 +53,37 @@ static bool is_idle(const struct sockaddr_in *server)
 	return count_busy(fd) <= 1; /* with this request */
 }
 
-pid_t probe_start(const struct sockaddr_in *server)
+/*
+ * As php-fpm itself ends an idle worker: one that has just accepted a request finishes it. The master
+ * is the oldest process. What a page has left behind is no child of it.
+ */
+static void replace_workers(int cgroup)
+{
+	struct arena arena = {0};
+	const struct processes all = processes_read(&arena, cgroup);
+	const struct process *const end = all.all + all.count, *master = NULL;
+
+	for (const struct process *p = all.all; p < end; p++)
+		if (!processes_find(&all, p->parent) && (!master || p->start_ms < master->start_ms))
+			master = p;
+	for (const struct process *p = all.all; master && p < end; p++)
+		if (p->parent == master->pid)
+			kill(p->pid, SIGQUIT);
+	arena_free(&arena);
+}
+
+pid_t probe_start(const struct sockaddr_in *server, int cgroup)
 {
 	const pid_t pid = subprocess_fork(SUBPROCESS_TIED | SUBPROCESS_UNBLOCK);
 
 	if (pid != 0)
 		return pid;
+	const bool renews = cgroup >= 0 && dup2(cgroup, STDIN_FILENO) >= 0;
 	syscall(SYS_close_range, 3, ~0U, 0); /* the clients */
 	alarm(PATIENCE_S);
-	_exit(!is_idle(server));
+	if (!is_idle(server))
+		_exit(1);
+	if (renews)
+		replace_workers(STDIN_FILENO);
+	_exit(0);
 }

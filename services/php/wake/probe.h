@@ -8,7 +8,10 @@
 #include <netinet/in.h>
 #include <sys/types.h>
 
-/* Starts a child, which exits with 0 if no worker is busy. -1 with errno. */
-pid_t probe_start(const struct sockaddr_in *server);
+/*
+ * Starts a child, which exits with 0 if no worker is busy. -1 with errno. If `cgroup` is the
+ * directory of that php-fpm and not -1, the child then has those idle workers replaced.
+ */
+pid_t probe_start(const struct sockaddr_in *server, int cgroup);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
@@ -49,6 +50,7 @@ void sites_note_use(struct waker *w, const struct cluster_share *site)
 {
 	struct sleeper *sleeper = sites_sleeper(w, site);
 
+	sleeper->worn = true;
 	sleeper->used_ms = MAX(sleeper->used_ms, w->room.now_ms);
 	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + site->idle_stop_ms);
 }
@@ -186,12 +188,13 @@ static void note_connection(const struct tcp_connection *connection, void *conte
 
 static void put_off_rest(struct waker *w, struct sleeper *sleeper)
 {
+	sleeper->worn = true;
 	sleeper->used_ms = MAX(sleeper->used_ms, w->room.now_ms);
 	sleeper->until_ms = MAX(sleeper->until_ms, w->room.now_ms + PLAN_IN_USE_MS);
 }
 
 /* Without a free place, a later round tries again. */
-static void start_probe(struct waker *w, const struct cluster_share *site)
+static void start_probe(struct waker *w, const struct cluster_share *site, int cgroup)
 {
 	const struct sockaddr_in address = sites_address(w, site);
 	struct probe *vacant = NULL;
@@ -199,12 +202,13 @@ static void start_probe(struct waker *w, const struct cluster_share *site)
 	for (struct probe *probe = w->probe; probe < w->probe + PROBES_MAX; probe++)
 		if (!probe->pid)
 			vacant = probe;
-	const pid_t pid = vacant ? probe_start(&address) : 0;
+	const pid_t pid = vacant ? probe_start(&address, cgroup) : 0;
 	if (pid < 0)
 		log_warn("fork");
 	if (pid <= 0)
 		return;
-	*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms};
+	*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms, cgroup >= 0};
+	sites_sleeper(w, site)->worn = false;
 	w->first_to_probe = (size_t)(site - w->context.cluster->share) + 1;
 }
 
@@ -255,6 +259,20 @@ static void set_awake(struct waker *w, const struct cluster_share *site, bool aw
 	sleeper->starting_until_ms = w->room.now_ms + PLAN_STARTING_MS;
 }
 
+static void renew_workers(struct waker *w, const struct cluster_share *site)
+{
+	char path[CGROUP_NAME_BYTES];
+
+	snprintf(path, sizeof(path), CGROUP_SLICE "%s/php-cgi@%s", site->name, site->name);
+	const int cgroup = openat(w->cgroups, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (cgroup < 0) {
+		sites_sleeper(w, site)->worn = false;
+		return;
+	}
+	start_probe(w, site, cgroup);
+	close(cgroup);
+}
+
 static void follow_verdict(struct waker *w, const struct cluster_share *site)
 {
 	const enum verdict verdict = sites_sleeper(w, site)->verdict;
@@ -263,8 +281,10 @@ static void follow_verdict(struct waker *w, const struct cluster_share *site)
 		return;
 	if (verdict == VERDICT_STOP)
 		end_pages(w, site);
-	if (verdict == VERDICT_REST && has_children(w, site, "php-cgi"))
-		start_probe(w, site);
+	if (verdict == VERDICT_RENEW)
+		renew_workers(w, site);
+	else if (verdict == VERDICT_REST && has_children(w, site, "php-cgi"))
+		start_probe(w, site, -1);
 	else
 		set_awake(w, site, verdict == VERDICT_WAKE);
 }
@@ -284,7 +304,8 @@ static void follow_probe(struct waker *w, struct probe *probe)
 		sleeper->busy = true;
 	else if (status != 0)
 		put_off_rest(w, sleeper);
-	else if (sleeper->used_ms == probe->used_ms && !sleeper->task_due && is_unused(w, site))
+	else if (!probe->renews && sleeper->used_ms == probe->used_ms && !sleeper->task_due &&
+		 is_unused(w, site))
 		set_awake(w, site, false);
 }
 

@@ -14,6 +14,7 @@ struct probe {
 	pid_t pid; /* 0: the place is free */
 	uint16_t port;
 	uint64_t used_ms; /* the site's, at the start; a later use voids the result */
+	bool renews;	  /* the workers; else the site is to rest */
 };
 
 struct waker {
