@@ -153,9 +153,11 @@ def test_a_page_never_gets_a_part_of_a_chunked_upload(site, parts):
 @contextlib.contextmanager
 def waiting_clients(site, count, request):
     with contextlib.ExitStack() as stack:
-        for _ in range(count):
+        def add():
             stack.enter_context(socket.create_connection(("127.0.0.1", site.port), 60)).sendall(request)
-        yield
+        for _ in range(count):
+            add()
+        yield add
 
 
 @pytest.mark.parametrize("count, asked", [
@@ -170,8 +172,9 @@ def test_a_site_with_too_many_requests_gets_the_errors_itself(site, count, asked
     put(site, "d.example", "hang", "")
     put(site, "d.example", "large.bin", "")
     os.truncate(site.path("d.example", "large.bin"), 1 << 30)
-    with waiting_clients(site, count, asked):
-        wait_for("the site is full", lambda: site.ask("/name.txt", "d.example").status == 503)
+    with waiting_clients(site, count, asked) as add:
+        # Some of them were refused if the requests of the test before still had their places.
+        wait_for("the site is full", lambda: site.ask("/name.txt", "d.example").status == 503 or add())
         assert site.front or site.ask("/name.txt", "d.example").getheader("Connection") == "close"
         assert site.tell("/", host="a.example")["script"] == "index.php"
         wait_for("why names it", lambda: "d.example had too many requests" in site.supervised.ctl("why").stdout)

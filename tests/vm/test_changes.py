@@ -121,7 +121,7 @@ def test_changes_are_seen_whatever_becomes_of_who_tells_them(reused, tmp_path):
     before = drops_and_silences()
     reused.demo("start", "data1")
     reused.wait_home()
-    reused.apply(reused.cluster_file() + "[site c.example]\naddress = nfs-a\nuser = 1003\n")
+    reused.apply(reused.cluster_file() + "[site e.example]\naddress = nfs-a\nuser = 1025\n")
     reused.wait_ready()
     after = drops_and_silences()
     assert after[0] == before[0] or after[1] > before[1]

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from nodes import NODES, SHARES, at_once, longer_timers, of_role, own_machines, recipe, wait_for
+from nodes import BOOT_S, NODES, SHARES, at_once, longer_timers, of_role, own_machines, recipe, wait_for
 from test_sites import SITE, apply
 from visitors import Visitors
 
@@ -86,6 +86,23 @@ def test_a_file_is_closed_while_lighttpd_waits_for_another_sites_server(plain):
     assert {plain.get("/still.txt", "c.example")[0] for _ in range(20)} == {403}
 
 
+def test_a_web_node_refuses_a_site_for_as_long_as_its_server_is_silent(plain):
+    """The forced unmount ends the probe's request too. That was taken for a response, and lighttpd waited again, with all other sites."""
+    def count(text):
+        return plain.do("web1", "log", "share@a.example").count(text)
+    for node in of_role("data"):
+        plain.demo("cut", node)
+    wait_for("the silence", lambda: plain.service("web1", "share@a.example")["why"] == "the server does not answer")
+    returns = count("answers again")
+    for _ in range(8):
+        assert plain.get()[0] == 503
+        time.sleep(1)
+    assert count("answers again") == returns
+    plain.demo("heal")
+    wait_for("the site", lambda: plain.get()[0] == 200, BOOT_S)
+    plain.wait_home()
+
+
 def test_the_site_is_served_after_a_power_cut_of_each_role(plain):
     assert ADDRESS6 not in plain.read("web2", "/proc/net/if_inet6")
     visits = plain.page()["visits"]
@@ -102,18 +119,3 @@ def test_the_site_is_served_after_a_power_cut_of_each_role(plain):
     assert ADDRESS6 in plain.read("web2", "/proc/net/if_inet6")
     assert any(line.split()[1].endswith(":0050") for line in plain.read("web2", "/proc/net/tcp6").splitlines()[1:])
     assert f"{recipe.ADDRESS6} is on eth0" in plain.do("web2", "log", "address@web")
-
-
-def test_a_web_node_refuses_a_site_for_as_long_as_its_server_is_silent(plain):
-    """The forced unmount ends the probe's request too. That was taken for a response, and lighttpd waited again, with all other sites."""
-    def count(text):
-        return plain.do("web2", "log", "share@a.example").count(text)
-    plain.demo("cut", "web2", "data2")
-    wait_for("the silence", lambda: plain.service("web2", "share@a.example")["why"] == "the server does not answer")
-    returns = count("answers again")
-    for _ in range(8):
-        assert plain.get()[0] == 503
-        time.sleep(1)
-    assert count("answers again") == returns
-    plain.demo("heal")
-    wait_for("the site", lambda: plain.get()[0] == 200)

@@ -12,7 +12,7 @@ SITE = f"""
 [share c.example]
 address = nfs-a
 seed = {recipe.SITE_IN_IMAGE}/b.example
-user = 1003
+user = 1023
 """
 
 
