@@ -1,5 +1,6 @@
 """A cluster without the settings of `cluster create`, as older releases made it: lighttpd alone, php-cgi, no tunnel, no resting sites."""
 
+import select
 import socket
 import time
 
@@ -75,7 +76,8 @@ def test_a_file_is_closed_while_lighttpd_waits_for_another_sites_server(plain):
     with socket.create_connection(("127.0.0.1", plain.port)) as client:
         plain.demo("cut", "web1", "data2")
         client.sendall(b"GET /never-seen.txt HTTP/1.0\r\nHost: b.example\r\n\r\n")
-        wait_for("lighttpd waits", lambda: status("State").startswith("D"))
+        wait_for("lighttpd waits", lambda: status("State").startswith("D") or select.select([client], [], [], 0)[0])
+        assert not select.select([client], [], [], 0)[0], client.recv(999)
         apply(plain, plain.cluster_file() + SITE + "closed = /still.txt\n")
         wait_for("the late reload", lambda: "has not reloaded yet" in plain.service("web1", "https")["why"])
         assert int(status("ShdPnd"), 16) and not copies()
