@@ -143,3 +143,19 @@ def test_interrupted_metadata_of_drbd_is_made_again(disk: Disk) -> None:
         assert interrupt(len(left))
         disk.write(at, b"data")
         assert "neither blank nor a disk of DRBD" in disk.work("drbd up").stderr
+
+
+def test_an_interrupted_format_of_a_cache_disk_starts_again(disk: Disk) -> None:
+    """The php node did without its cache for ever."""
+    settings = disk.folder / "cluster.conf"
+    settings.write_text(settings.read_text().replace("[node data1]\n", "[node data1]\ncache = /dev/vdb\n"))
+
+    def start(inject: str = "") -> str:
+        return disk.work("cachefiles", inject=inject).stderr
+
+    assert "made a file system" not in start("fsync:signal=KILL:when=3") and any(disk.read(0, 2 << 20))
+    said = start()
+    assert "made a file system" in said and "open /dev/cachefiles" in said, said
+    assert "made a file system" not in start()
+    subprocess.run(["mkswap", "--force", disk.device], check=True, capture_output=True)
+    assert "made a file system" not in start() and disk.read(4086, 10) == b"SWAPSPACE2"

@@ -32,6 +32,8 @@
 #define DEVICE	      "/dev/cachefiles"
 #define MKFS	      "/sbin/mkfs.ext4"
 #define LABEL	      "supervisor-cache" /* 16 bytes, as long as ext4 takes */
+#define BLOCK_BYTES   4096
+#define MARK	      "supervisor: this disk was blank, and is a cache\n"
 #define DIRECTORY_MAX 200
 #define AGAIN_MS      30000 /* the kernel asks for room once, also if there was none to make */
 
@@ -66,10 +68,43 @@ static int is_ours(const char *disk)
 	return cache_disk_is_ours(head, (size_t)got) ? 1 : 0;
 }
 
+/*
+ * The superblock is written last, so a power cut leaves a disk that is neither blank nor ours. MARK
+ * in its last block says that it may be formatted again. Returns the number of blocks before that,
+ * or 0 after a message. Whatever else is found on the disk is left as it is.
+ */
+static int64_t claim(const char *disk)
+{
+	char found[sizeof(MARK)];
+	const int fd = open(disk, O_RDWR | O_DSYNC | O_CLOEXEC);
+	const int64_t bytes = fd < 0 ? -1 : blank_size(fd);
+	const int64_t blocks = bytes / BLOCK_BYTES - 1;
+	bool claimed = false;
+
+	if (blocks <= 0 || pread(fd, found, sizeof(found), blocks * BLOCK_BYTES) != sizeof(found)) {
+		log_warn("read the last block of %s", disk);
+	} else if (memcmp(found, MARK, sizeof(MARK)) == 0 && !blank_magic(fd, (uint64_t)bytes)) {
+		claimed = true;
+	} else if (blank_check_path(disk) == 1) {
+		claimed = pwrite(fd, MARK, sizeof(MARK), blocks * BLOCK_BYTES) == sizeof(MARK);
+		if (!claimed)
+			log_warn("write to %s", disk);
+	}
+	if (fd >= 0)
+		close(fd);
+	return claimed ? blocks : 0;
+}
+
 /* The inode tables are 3 % of the disk: too much to write while the node boots. Only fsck needs
  * them zeroed, so the kernel does not do it either (noinit_itable). */
 static int format(const char *disk)
 {
+	const int64_t blocks = claim(disk);
+	char size[32];
+
+	if (blocks == 0)
+		return -1;
+	snprintf(size, sizeof(size), "%lld", (long long)blocks);
 	char *command[] = {MKFS,
 			   "-q",
 			   "-F",
@@ -86,6 +121,7 @@ static int format(const char *disk)
 			   "-E",
 			   "lazy_itable_init=1,lazy_journal_init=0,nodiscard",
 			   (char *)(uintptr_t)disk,
+			   size,
 			   NULL};
 	int code = subprocess_run(command);
 
@@ -102,8 +138,7 @@ static int mount_disk(const char *disk, const char *directory)
 {
 	int ours = is_ours(disk);
 
-	/* Whatever else is found on it (blank_check_path says what) is left as it is. */
-	if (ours < 0 || (ours == 0 && (blank_check_path(disk) != 1 || format(disk) < 0)))
+	if (ours < 0 || (ours == 0 && format(disk) < 0))
 		return -1;
 	if (mkdir("/var", 0755) < 0 && errno != EEXIST)
 		log_warn("make directory /var");
