@@ -19,7 +19,7 @@ sysctl = net.ipv4.tcp_max_tw_buckets=8192
 sysctl = vm.dirty_background_bytes=4194304 vm.dirty_bytes=16777216
 # No service here loads a module later on, and nobody else is to.
 lock-down = yes
-# The modules of share@: the first site may start after the lock-down.
-services = module@nfsv4 module@tcp_diag
+# The modules of share@ and swap: the first site may start after the lock-down.
+services = module@nfsv4 module@tcp_diag module@zram module@zstd
 # Of several alarms the first service's is shown to the other nodes: name servers and updates come last.
 services = log kernel names network clock gossip settings agent %{operator} cachefiles php-versions %{outgoing} share@%{shares} php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} cron@%{shares.cron} command@%{shares} ssh@%{ssh} transfer@%{shares.ssh} turn-away monitor metrics@%{metrics-port} %{syslog} memory site-limits runaways nameserver@%{nameservers} %{updates}

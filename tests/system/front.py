@@ -21,7 +21,7 @@ from unpacked import PHP_VERSION
 
 CLONE_NEWNET = 0x40000000
 NODES = test_web_server.CLUSTER.partition("[share")[0]
-ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes")
+ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes", "swap")
 SERVICES = ("log backends lighttpd wake php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} "
             "cron@%{shares.cron} command@%{shares}")
 

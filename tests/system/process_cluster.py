@@ -70,7 +70,7 @@ class ProcessCluster(LeaseCluster):
         return super().cluster_file() + self.sites
 
     def services(self, node):
-        services = dict.fromkeys(("network", "ocfs2", "quota", "https-store", "module@", "address@"), NOTHING)
+        services = dict.fromkeys(("network", "ocfs2", "quota", "https-store", "module@", "address@", "swap"), NOTHING)
         services["share@"] = MOUNT if node.role == "php" else "start = /bin/sleep infinity\n"
         if node.role == "data":
             services |= {f"under-{name}": f"start = /bin/sleep infinity\nwhen = lease {name}\n" for name in self.leases}

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "services/php/wake/plan.h"
+#include "src/config/config.h"
 
 #define NOW_MS 100000
 #define SITES  3
@@ -15,22 +16,76 @@
 	{                            \
 		.wanted_ms = (since) \
 	}
+#define ASLEEP(used)                              \
+	{                                         \
+		.asleep = true, .used_ms = (used) \
+	}
 #define AWAKE(woke, used)                                                                      \
 	{                                                                                      \
 		.awake = true, .changed_ms = (woke), .used_ms = (used), .until_ms = NOW_MS + 1 \
 	}
 
 /* On a node of 1 GiB, whose reserve is 128 MiB. A letter for each site. */
-static const char *verdicts(uint64_t available_mib, struct sleeper site[SITES])
+static const char *verdicts_with(enum swap_state swap, uint64_t available_mib,
+				 struct sleeper site[SITES])
 {
 	static char text[SITES + 1];
-	struct room room = {
-		.now_ms = NOW_MS, .available_bytes = available_mib << 20, .total_bytes = 1 << 30};
+	struct room room = {.now_ms = NOW_MS,
+			    .available_bytes = available_mib << 20,
+			    .total_bytes = 1 << 30,
+			    .swap = swap};
 
 	plan_decide(&room, site, SITES);
 	for (size_t i = 0; i < SITES; i++)
-		text[i] = "-WRSN"[site[i].verdict];
+		text[i] = "-WRSNZ"[site[i].verdict];
 	return text;
+}
+
+static const char *verdicts(uint64_t available_mib, struct sleeper site[SITES])
+{
+	return verdicts_with(SWAP_NONE, available_mib, site);
+}
+
+static void a_site_sleeps_after_its_time_and_rests_after_a_day(void **state)
+{
+	struct sleeper site[] = {{.awake = true}, ASLEEP(1), ASLEEP(2)};
+	struct room room = {
+		.now_ms = PLAN_SLEEP_MS + 1, .available_bytes = 500 << 20, .total_bytes = 1 << 30};
+
+	(void)state;
+	assert_string_equal(verdicts_with(SWAP_HAS_ROOM, 500, site), "Z--");
+	assert_string_equal(verdicts_with(SWAP_FULL, 500, site), "RR-");
+	plan_decide(&room, site, SITES);
+	assert_true(site[1].verdict == VERDICT_REST && site[2].verdict == VERDICT_NONE);
+}
+
+static void a_sleeper_wakes_only_into_room_that_another_site_makes(void **state)
+{
+	struct sleeper site[] = {AWAKE(1, 20), ASLEEP(1), {.asleep = true, .wanted_ms = 30}};
+
+	(void)state;
+	assert_string_equal(verdicts_with(SWAP_HAS_ROOM, 500, site), "--W");
+	assert_string_equal(verdicts_with(SWAP_HAS_ROOM, 130, site), "Z--");
+	assert_string_equal(verdicts_with(SWAP_FULL, 130, site), "-R-");
+	assert_string_equal(verdicts_with(SWAP_HAS_ROOM, 60, site), "-R-");
+	site[0].busy = true;
+	assert_string_equal(verdicts_with(SWAP_HAS_ROOM, 130, site), "-R-");
+}
+
+static void sleepers_make_room_for_a_site_beyond_the_maximum(void **state)
+{
+	static struct sleeper site[AWAKE_MAX + 1];
+	struct room room = {.now_ms = NOW_MS,
+			    .available_bytes = 500 << 20,
+			    .total_bytes = 1 << 30,
+			    .swap = SWAP_HAS_ROOM};
+
+	(void)state;
+	for (size_t i = 0; i < AWAKE_MAX; i++)
+		site[i] = (struct sleeper)ASLEEP(i);
+	site[AWAKE_MAX].wanted_ms = 1;
+	plan_decide(&room, site, AWAKE_MAX + 1);
+	assert_true(site[0].verdict == VERDICT_REST && site[AWAKE_MAX].verdict == VERDICT_NONE);
 }
 
 static void a_site_rests_after_its_time_unless_it_is_busy(void **state)
@@ -95,6 +150,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_site_rests_after_its_time_unless_it_is_busy),
 		cmocka_unit_test(a_used_site_gets_new_workers_after_an_idle_minute),
+		cmocka_unit_test(a_site_sleeps_after_its_time_and_rests_after_a_day),
+		cmocka_unit_test(a_sleeper_wakes_only_into_room_that_another_site_makes),
+		cmocka_unit_test(sleepers_make_room_for_a_site_beyond_the_maximum),
 		cmocka_unit_test(the_last_room_goes_to_the_client_that_came_first),
 		cmocka_unit_test(an_unused_site_makes_room),
 		cmocka_unit_test(an_unused_site_makes_room_for_a_third_start),

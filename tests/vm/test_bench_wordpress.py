@@ -15,8 +15,8 @@ def state():
 
 
 def test_waking(state):
-    first, third = figures(benchmarks.run("waking", "--state", state, "--count", 1, minutes=30), "| NFS requests |")
-    assert first > 100 and first > third
+    resting, asleep, third = figures(benchmarks.run("waking", "--state", state, "--count", 1, minutes=30), "| NFS requests |")
+    assert resting > 100 and resting > max(asleep, third)
 
 
 def test_web(state):

@@ -88,11 +88,11 @@ def cached(author, url):
     return wait_for(f"a hit of {url}", lambda: (found := visit(stranger(author), url))[0] == "hit" and found[1])
 
 
-def test_a_site_wakes_for_a_request_and_rests_again(many, ssh):
+def test_a_site_wakes_for_a_request_and_sleeps(many, ssh):
     assert not any(has_traces(many, node, "s4.example") for node in NODES)
     assert serves(many, 4)
     assert any(has_traces(many, node, "s4.example") for node in of_role("php"))
-    wait_for("it rests", lambda: not any(has_traces(many, node, "s4.example") for node in of_role("php")))
+    wait_for("it sleeps", lambda: int(many.read(home_of(4), "/sys/fs/cgroup/supervisor/slice=s4.example/memory.swap.current")))
     assert [many.get("/", f"s{number}.example")[1].split()[-1] for number in range(7, 11)] == list(map(home_of, range(7, 11)))
 
 

@@ -14,6 +14,7 @@ static const struct variable variables[] = {
 
 static const struct worker workers[] = {
 	{"wake", wake_worker},
+	{"swap", swap_worker},
 	{0},
 };
 

@@ -7,6 +7,7 @@
 #define RESERVE_MIN_BYTES  (UINT64_C(48) << 20) /* "available" includes PHP's own code */
 #define RESERVE_DIVISOR	   8
 #define APPLICATION_BYTES  (UINT64_C(64) << 20) /* an estimate for WordPress */
+#define SLEEPERS_AT_ONCE   4			/* they have the memory of one awake site */
 #define STARTING_MIN	   2
 #define STARTING_MAX	   16
 #define STARTING_FOR_TASKS 8 /* many sites have theirs in the same minute */
@@ -27,9 +28,30 @@ static struct sleeper *next_to_wake(struct sleeper *site, size_t count)
 	return next;
 }
 
-static void make_room(struct room *room, struct sleeper *site, size_t count, bool by_force)
+static bool is_needed(const struct sleeper *site)
+{
+	return site->busy || site->wanted_ms || site->task_due;
+}
+
+/* False: there is none. */
+static bool rest_oldest_sleeper(struct sleeper *site, size_t count)
+{
+	struct sleeper *oldest = NULL;
+
+	for (struct sleeper *s = site; s < site + count; s++)
+		if (s->asleep && !s->verdict && !is_needed(s) &&
+		    (!oldest || s->used_ms < oldest->used_ms))
+			oldest = s;
+	if (oldest)
+		oldest->verdict = VERDICT_REST;
+	return oldest;
+}
+
+static void make_room(const struct room *room, struct sleeper *site, size_t count, bool may_sleep,
+		      bool by_force)
 {
 	struct sleeper *oldest = NULL, *newest = NULL;
+	size_t rested = 0;
 
 	for (struct sleeper *s = site; s < site + count; s++) {
 		if (!s->awake)
@@ -40,39 +62,50 @@ static void make_room(struct room *room, struct sleeper *site, size_t count, boo
 		if (!newest || s->changed_ms > newest->changed_ms)
 			newest = s;
 	}
-	if (oldest)
+	if (oldest && may_sleep) {
+		oldest->verdict = VERDICT_SLEEP;
+		return;
+	}
+	while (rested < SLEEPERS_AT_ONCE && rest_oldest_sleeper(site, count))
+		rested++;
+	if (rested == 0 && oldest)
 		oldest->verdict = VERDICT_REST;
-	else if (newest && by_force)
+	else if (rested == 0 && newest && by_force)
 		newest->verdict = VERDICT_STOP;
-	room->evicted_ms = room->now_ms;
 }
 
-static enum verdict by_time(const struct sleeper *site, uint64_t now_ms)
+static enum verdict by_time(const struct sleeper *site, const struct room *room)
 {
+	if (site->asleep && !is_needed(site) && room->now_ms >= site->used_ms + PLAN_SLEEP_MS)
+		return VERDICT_REST;
 	if (!site->awake || site->busy)
 		return VERDICT_NONE;
-	if (now_ms >= site->until_ms)
-		return VERDICT_REST;
-	return site->worn && now_ms >= site->used_ms + PLAN_RENEW_MS ? VERDICT_RENEW : VERDICT_NONE;
+	if (room->now_ms >= site->until_ms)
+		return room->swap == SWAP_HAS_ROOM ? VERDICT_SLEEP : VERDICT_REST;
+	return site->worn && room->now_ms >= site->used_ms + PLAN_RENEW_MS ? VERDICT_RENEW
+									   : VERDICT_NONE;
 }
 
 void plan_decide(struct room *room, struct sleeper *site, size_t count)
 {
 	const uint64_t reserve = MAX(RESERVE_MIN_BYTES, room->total_bytes / RESERVE_DIVISOR);
-	bool is_short = room->available_bytes < reserve;
-	size_t awake = 0, starting = 0;
+	const bool is_critical = room->available_bytes < reserve / 2;
+	bool is_short = room->available_bytes < reserve, too_many = false;
+	size_t awake = 0, with_services = 0, starting = 0;
 
 	for (struct sleeper *s = site; s < site + count; s++) {
-		s->verdict = by_time(s, room->now_ms);
+		s->verdict = by_time(s, room);
 		awake += s->awake;
+		with_services += s->awake || s->asleep;
 		starting += s->awake && room->now_ms < s->starting_until_ms;
 	}
 	for (struct sleeper *next = NULL; (next = next_to_wake(site, count)); awake++, starting++) {
 		if (starting >= (next->wanted_ms ? STARTING_MAX : STARTING_FOR_TASKS))
 			break;
-		is_short = awake >= AWAKE_MAX ||
+		too_many = !next->asleep && with_services++ >= AWAKE_MAX;
+		is_short = too_many ||
 			   room->available_bytes < reserve + (starting + 1) * PLAN_SITE_BYTES;
-		if (is_short && awake > 0)
+		if (too_many || (is_short && awake > 0))
 			break;
 		if (starting >= STARTING_MIN &&
 		    room->available_bytes < reserve + (starting + 1) * APPLICATION_BYTES) {
@@ -81,6 +114,15 @@ void plan_decide(struct room *room, struct sleeper *site, size_t count)
 		}
 		next->verdict = VERDICT_WAKE;
 	}
-	if (is_short && room->now_ms >= room->evicted_ms + PLAN_EVICT_MS)
-		make_room(room, site, count, awake > 1 && room->available_bytes < reserve / 2);
+	if (room->now_ms < room->evicted_ms + PLAN_EVICT_MS ||
+	    (!is_short && room->swap != SWAP_FULL))
+		return;
+	room->evicted_ms = room->now_ms;
+	/* To compress takes time and memory, which a node in a critical state does not have. */
+	if (is_short)
+		make_room(room, site, count,
+			  room->swap == SWAP_HAS_ROOM && !too_many && !is_critical,
+			  awake > 1 && is_critical);
+	else
+		rest_oldest_sleeper(site, count);
 }

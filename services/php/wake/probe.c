@@ -1,6 +1,8 @@
 #include "services/php/wake/probe.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,8 +13,10 @@
 #include "services/php/wake/steer.h"
 #include "src/base/fastcgi_call.h"
 #include "src/base/subprocess.h"
+#include "src/process/cgroup.h"
 
-#define PATIENCE_S 5 /* without a response, all workers are busy */
+#define PATIENCE_S 5   /* without a response, all workers are busy */
+#define RENEWAL_MS 500 /* for the new workers to start */
 #define STATE	   "\"state\":\""
 
 /*
@@ -53,37 +57,60 @@ static bool is_idle(const struct sockaddr_in *server)
 	return count_busy(fd) <= 1; /* with this request */
 }
 
+static int open_cgroup(const char *site, const char *service)
+{
+	char path[CGROUP_NAME_BYTES];
+
+	snprintf(path, sizeof(path), CGROUP_SLICE "%s/%s%s", site, service, service[0] ? site : "");
+	return openat(STDIN_FILENO, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 /*
- * As php-fpm itself ends an idle worker: one that has just accepted a request finishes it. The master
- * is the oldest process. What a page has left behind is no child of it.
+ * As php-fpm itself ends an idle worker: one that has just accepted a request finishes it. The
+ * master is the oldest process. False: there are other processes too, which a page has left behind.
  */
-static void replace_workers(int cgroup)
+static bool replace_workers(const char *site)
 {
 	struct arena arena = {0};
-	const struct processes all = processes_read(&arena, cgroup);
+	const struct processes all = processes_read(&arena, open_cgroup(site, "php-cgi@"));
 	const struct process *const end = all.all + all.count, *master = NULL;
+	size_t workers = 0;
 
 	for (const struct process *p = all.all; p < end; p++)
 		if (!processes_find(&all, p->parent) && (!master || p->start_ms < master->start_ms))
 			master = p;
 	for (const struct process *p = all.all; master && p < end; p++)
-		if (p->parent == master->pid)
+		if (p->parent == master->pid) {
 			kill(p->pid, SIGQUIT);
+			workers++;
+		}
 	arena_free(&arena);
+	return workers + 1 >= all.count;
 }
 
-pid_t probe_start(const struct sockaddr_in *server, int cgroup)
+static int carry_out(const struct probe_order *order)
+{
+	alarm(PATIENCE_S);
+	if (order->server && !is_idle(order->server))
+		return PROBE_BUSY;
+	alarm(0);
+	if (order->verdict == VERDICT_REST)
+		return PROBE_DONE;
+	const bool only_workers = replace_workers(order->site);
+	if (order->verdict == VERDICT_RENEW)
+		return PROBE_DONE;
+	poll(NULL, 0, RENEWAL_MS);
+	return only_workers && swap_out(open_cgroup(order->site, "")) ? PROBE_DONE
+								      : PROBE_CANNOT_SLEEP;
+}
+
+pid_t probe_start(const struct probe_order *order)
 {
 	const pid_t pid = subprocess_fork(SUBPROCESS_TIED | SUBPROCESS_UNBLOCK);
 
 	if (pid != 0)
 		return pid;
-	const bool renews = cgroup >= 0 && dup2(cgroup, STDIN_FILENO) >= 0;
+	dup2(order->cgroups, STDIN_FILENO);
 	syscall(SYS_close_range, 3, ~0U, 0); /* the clients */
-	alarm(PATIENCE_S);
-	if (!is_idle(server))
-		_exit(1);
-	if (renews)
-		replace_workers(STDIN_FILENO);
-	_exit(0);
+	_exit(carry_out(order));
 }

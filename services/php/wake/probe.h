@@ -1,6 +1,6 @@
 /*
- * Asks a site's php-fpm whether a worker is busy. After fastcgi_finish_request(), a page works on
- * without a connection, and nothing else shows that.
+ * Asks a site's php-fpm whether a worker is busy, and goes on if none is. After
+ * fastcgi_finish_request(), a page works on without a connection, and nothing else shows that.
  */
 #ifndef SUPERVISOR_SERVICES_WAKE_PROBE_H
 #define SUPERVISOR_SERVICES_WAKE_PROBE_H
@@ -8,10 +8,23 @@
 #include <netinet/in.h>
 #include <sys/types.h>
 
-/*
- * Starts a child, which exits with 0 if no worker is busy. -1 with errno. If `cgroup` is the
- * directory of that php-fpm and not -1, the child then has those idle workers replaced.
- */
-pid_t probe_start(const struct sockaddr_in *server, int cgroup);
+#include "services/php/wake/plan.h"
+
+/* The child's exit code. */
+enum {
+	PROBE_DONE,
+	PROBE_BUSY,
+	PROBE_CANNOT_SLEEP, /* it is idle, but too large, or a page has left a process behind */
+};
+
+struct probe_order {
+	enum verdict verdict; /* RENEW replaces the workers, SLEEP also pages the site out */
+	const char *site;
+	int cgroups;
+	const struct sockaddr_in *server; /* NULL: it has no workers */
+};
+
+/* Starts a child. -1 with errno. */
+pid_t probe_start(const struct probe_order *order);
 
 #endif

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
@@ -28,6 +27,7 @@
 #include "src/worker/metrics.h"
 
 #define LOOK_MS		 1000
+#define ASLEEP_LOOK_MS	 5000
 #define STARTING_LOOK_MS 10
 #define ASK_MS		 60000
 #define ALARM_MS	 600000
@@ -37,6 +37,11 @@
 struct sleeper *sites_sleeper(struct waker *w, const struct cluster_share *site)
 {
 	return &w->sleeper[site - w->context.cluster->share];
+}
+
+static bool has_services(const struct sleeper *sleeper)
+{
+	return sleeper->awake || sleeper->asleep;
 }
 
 struct sockaddr_in sites_address(const struct waker *w, const struct cluster_share *site)
@@ -125,14 +130,14 @@ void sites_load(struct waker *w, const struct cluster *before)
 		w->site_at[site->port] = site;
 		if (was) {
 			w->sleeper[i] = old[was - before->share];
-			old[was - before->share].awake = false;
+			old[was - before->share] = (struct sleeper){0};
 		}
 		w->sleeper[i].until_ms =
 			MIN(w->sleeper[i].until_ms, w->sleeper[i].used_ms + site->idle_stop_ms);
 		w->port[site->port].caught |= !w->sleeper[i].awake;
 	}
 	for (size_t i = 0; before && i < before->share_count; i++) {
-		w->untold |= old[i].awake;
+		w->untold |= has_services(&old[i]);
 		if (!w->site_at[before->share[i].port])
 			w->port[before->share[i].port].caught = false;
 	}
@@ -194,20 +199,22 @@ static void put_off_rest(struct waker *w, struct sleeper *sleeper)
 }
 
 /* Without a free place, a later round tries again. */
-static void start_probe(struct waker *w, const struct cluster_share *site, int cgroup)
+static void start_probe(struct waker *w, const struct cluster_share *site, enum verdict verdict)
 {
 	const struct sockaddr_in address = sites_address(w, site);
+	const struct probe_order order = {verdict, site->name, w->cgroups,
+					  has_children(w, site, "php-cgi") ? &address : NULL};
 	struct probe *vacant = NULL;
 
 	for (struct probe *probe = w->probe; probe < w->probe + PROBES_MAX; probe++)
 		if (!probe->pid)
 			vacant = probe;
-	const pid_t pid = vacant ? probe_start(&address, cgroup) : 0;
+	const pid_t pid = vacant ? probe_start(&order) : 0;
 	if (pid < 0)
 		log_warn("fork");
 	if (pid <= 0)
 		return;
-	*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms, cgroup >= 0};
+	*vacant = (struct probe){pid, site->port, sites_sleeper(w, site)->used_ms, verdict};
 	sites_sleeper(w, site)->worn = false;
 	w->first_to_probe = (size_t)(site - w->context.cluster->share) + 1;
 }
@@ -249,44 +256,34 @@ static void end_pages(struct waker *w, const struct cluster_share *site)
 	sites_alarm(w, site, "it was stopped, because this node has too little memory");
 }
 
-static void set_awake(struct waker *w, const struct cluster_share *site, bool awake)
+static void set_state(struct waker *w, const struct cluster_share *site, enum verdict verdict)
 {
 	struct sleeper *sleeper = sites_sleeper(w, site);
+	const bool had = has_services(sleeper);
 
-	w->port[site->port].caught = w->untold = true;
-	sleeper->awake = awake;
-	sleeper->changed_ms = w->room.now_ms;
+	if (sleeper->awake || verdict == VERDICT_WAKE)
+		sleeper->changed_ms = w->room.now_ms;
+	sleeper->awake = verdict == VERDICT_WAKE;
+	sleeper->asleep = verdict == VERDICT_SLEEP;
 	sleeper->starting_until_ms = w->room.now_ms + PLAN_STARTING_MS;
-}
-
-static void renew_workers(struct waker *w, const struct cluster_share *site)
-{
-	char path[CGROUP_NAME_BYTES];
-
-	snprintf(path, sizeof(path), CGROUP_SLICE "%s/php-cgi@%s", site->name, site->name);
-	const int cgroup = openat(w->cgroups, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (cgroup < 0) {
-		sites_sleeper(w, site)->worn = false;
-		return;
-	}
-	start_probe(w, site, cgroup);
-	close(cgroup);
+	w->port[site->port].caught = true;
+	w->untold |= had != has_services(sleeper);
 }
 
 static void follow_verdict(struct waker *w, const struct cluster_share *site)
 {
-	const enum verdict verdict = sites_sleeper(w, site)->verdict;
+	const struct sleeper *sleeper = sites_sleeper(w, site);
+	const enum verdict verdict = sleeper->verdict;
 
-	if (verdict == VERDICT_REST && !is_unused(w, site))
+	if ((verdict == VERDICT_REST || verdict == VERDICT_SLEEP) && !is_unused(w, site))
 		return;
 	if (verdict == VERDICT_STOP)
 		end_pages(w, site);
-	if (verdict == VERDICT_RENEW)
-		renew_workers(w, site);
-	else if (verdict == VERDICT_REST && has_children(w, site, "php-cgi"))
-		start_probe(w, site, -1);
+	if (verdict == VERDICT_RENEW || verdict == VERDICT_SLEEP ||
+	    (verdict == VERDICT_REST && sleeper->awake && has_children(w, site, "php-cgi")))
+		start_probe(w, site, verdict);
 	else
-		set_awake(w, site, verdict == VERDICT_WAKE);
+		set_state(w, site, verdict);
 }
 
 /* A site is busy while its probe runs, so that the plan turns to other sites. */
@@ -300,13 +297,16 @@ static void follow_probe(struct waker *w, struct probe *probe)
 	if (!site || !sites_sleeper(w, site)->awake)
 		return;
 	struct sleeper *sleeper = sites_sleeper(w, site);
+	const bool is_void = sleeper->used_ms != probe->used_ms || sleeper->task_due;
+	if (probe->pid && is_void && probe->verdict == VERDICT_SLEEP)
+		kill(probe->pid, SIGKILL);
 	if (probe->pid)
 		sleeper->busy = true;
-	else if (status != 0)
+	else if (!WIFEXITED(status) || WEXITSTATUS(status) == PROBE_BUSY)
 		put_off_rest(w, sleeper);
-	else if (!probe->renews && sleeper->used_ms == probe->used_ms && !sleeper->task_due &&
-		 is_unused(w, site))
-		set_awake(w, site, false);
+	else if (probe->verdict != VERDICT_RENEW && !is_void && is_unused(w, site))
+		set_state(w, site,
+			  WEXITSTATUS(status) == PROBE_DONE ? probe->verdict : VERDICT_REST);
 }
 
 static void hear_end(void *owner, const struct control_record *record)
@@ -322,19 +322,16 @@ static void tell_supervisor(struct waker *w)
 {
 	static struct buffer list;
 	struct control_request request = {.verb = CONTROL_WAKE};
-	size_t awake = 0;
 
 	buffer_begin(&list);
 	for (size_t i = 0; i < w->context.cluster->share_count; i++)
-		if (w->sleeper[i].awake)
-			awake +=
-				fprintf(list.stream, "%s\n", w->context.cluster->share[i].name) > 0;
+		if (has_services(&w->sleeper[i]))
+			fprintf(list.stream, "%s\n", w->context.cluster->share[i].name);
 	buffer_end(&list);
 	if (replace_file(AT_FDCWD, list_path(), list.text, list.size,
 			 &(struct replace_options){.mode = 0644}) < 0)
 		fatal("write %s", list_path());
 	client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear_end, w);
-	worker_status("awake: %zu", awake);
 }
 
 /* Returns the time until the next look. */
@@ -359,17 +356,24 @@ static int follow_awake(struct waker *w, const struct cluster_share *site)
 /* The lines with a # are for src/site/visits.h. */
 static void publish(const struct waker *w)
 {
+	static size_t shown[2] = {SIZE_MAX};
 	FILE *to = metrics_begin();
-	size_t awake = 0;
+	size_t awake = 0, asleep = 0;
 
 	for (size_t i = 0; i < w->context.cluster->share_count; i++) {
 		const struct sleeper *s = &w->sleeper[i];
 		awake += s->awake;
+		asleep += s->asleep;
 		if (s->awake || (s->changed_ms && w->room.now_ms < s->changed_ms + VISITS_GRACE_MS))
 			fprintf(to, "# %s\n", w->context.cluster->share[i].name);
 	}
 	metrics_put("sites_awake", awake);
+	metrics_put("sites_asleep", asleep);
 	metrics_publish();
+	if (awake != shown[0] || asleep != shown[1])
+		worker_status("awake: %zu, asleep: %zu", awake, asleep);
+	shown[0] = awake;
+	shown[1] = asleep;
 }
 
 int sites_step(struct waker *w)
@@ -379,9 +383,10 @@ int sites_step(struct waker *w)
 
 	if (!meminfo_read("/proc/meminfo", &w->room.total_bytes, &w->room.available_bytes))
 		log_warn("read /proc/meminfo");
+	w->room.swap = swap_state(w->cgroups);
 	note_tasks(w);
 	for (size_t i = 0; i < cluster->share_count; i++)
-		if (w->sleeper[i].awake &&
+		if (has_services(&w->sleeper[i]) &&
 		    __atomic_exchange_n(&w->port[cluster->share[i].port].used, 0, __ATOMIC_SEQ_CST))
 			sites_note_use(w, &cluster->share[i]);
 	for (size_t i = 0; i < PROBES_MAX; i++)
@@ -398,6 +403,7 @@ int sites_step(struct waker *w)
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const int own_ms = w->sleeper[i].awake	     ? follow_awake(w, &cluster->share[i])
 				   : w->sleeper[i].wanted_ms ? PLAN_EVICT_MS / 2
+				   : w->sleeper[i].asleep    ? ASLEEP_LOOK_MS
 							     : wait_ms;
 		wait_ms = MIN(wait_ms, own_ms);
 	}

@@ -14,7 +14,7 @@ struct probe {
 	pid_t pid; /* 0: the place is free */
 	uint16_t port;
 	uint64_t used_ms; /* the site's, at the start; a later use voids the result */
-	bool renews;	  /* the workers; else the site is to rest */
+	enum verdict verdict;
 };
 
 struct waker {
@@ -27,7 +27,7 @@ struct waker {
 	struct room room;
 	int cgroups;
 	time_t tasks_until; /* the last minute whose tasks were noted */
-	bool untold;	    /* the supervising process does not know yet which sites are awake */
+	bool untold; /* the supervising process does not know yet which sites have services */
 	char alarm[400];
 	uint64_t alarm_until_ms;
 };
