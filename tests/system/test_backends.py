@@ -248,8 +248,10 @@ def test_a_node_that_leaves_is_not_asked_any_more(site):
 
 def test_connections_to_a_dead_node_are_ended(site):
     """Its socket is the test's own and stays open: without an end from this side, they would wait for ever."""
+    begun = time.time()
     site.die("php2")
     site.until("php1", "php1", "ECONNABORTED")
+    assert os.stat("/run/backends/death").st_mtime > begun - 0.1
     site.revive("php2")
     site.start("php2", "gossip")
     site.until("php1", "php2", "ECONNABORTED")

@@ -3,6 +3,8 @@
 import collections
 import concurrent.futures
 import contextlib
+import itertools
+import os
 import socketserver
 import struct
 import threading
@@ -16,10 +18,11 @@ from supervised import wait_for
 
 pytestmark = test_web_server.pytestmark
 NODES = ["127.0.0.2", "127.0.0.21", "127.0.0.24", "127.0.1.100"]
-SITES = {f"s{number}": "balance = sticky" * (number % 2) for number in range(40)}
+SITES = {f"s{number}": "balance = sticky" * (number % 2) for number in range(40)} | {"s4": "page-cache = 1m"}
 MORE_NODES = "".join(f"[node php{number}]\nrole = php\naddress = {address}/8\nkey = none\n" for number, address in enumerate(NODES[1:], 2))
 STDIN, STDOUT, END = 5, 6, 3
 released = threading.Event()
+fates = []  # of the next requests: each returns the response, or None to end the connection
 
 
 class NamesItsNode(socketserver.StreamRequestHandler):
@@ -32,7 +35,8 @@ class NamesItsNode(socketserver.StreamRequestHandler):
             request += self.rfile.read(length + padding)
         if b"?hold" in request:
             released.wait()
-        for kind, content in ((STDOUT, b"Status: 200\r\n\r\n" + self.connection.getsockname()[0].encode()), (END, bytes(8))):
+        response = fates.pop(0)() if fates else b"Status: 200\r\n\r\n" + self.connection.getsockname()[0].encode()
+        for kind, content in ((STDOUT, response), (END, bytes(8))) if response else ():
             self.wfile.write(struct.pack(">BBHHxx", 1, kind, 1, len(content)) + content)
 
 
@@ -75,6 +79,36 @@ def test_a_node_that_refuses_costs_no_request(node):
         other = NODES[NODES.index(node_of(node, "s2")) - 1]
     with serving(node, "s2", other):
         assert node_of(node, "s2") == other
+
+
+@pytest.mark.parametrize("name", ["s2", "s4"], ids=["direct", "page-cache"])
+def test_a_safe_request_is_repeated_if_its_node_has_died(node, name):
+    """The test stands in for `backends`, which notes a death and then ends the connections."""
+    death, numbers = node.in_run("backends/death"), itertools.count()
+    death.touch()
+
+    def dies():
+        os.utime(death)
+
+    def crashes():
+        os.utime(death, (time.time() - 60,) * 2)
+
+    def refuses():
+        dies()
+        return b"Status: 503\r\nSite Repeat: yes\r\n\r\nclosed"
+
+    def status_and_runs(*first, query="", **options):
+        fates[:] = [*first, lambda: b"Status: 200\r\n\r\nagain"]
+        return node.ask(f"/?{next(numbers)}{query}", f"{name}.example", **options).status, len(first) + 1 - len(fates)
+
+    with serving(node, name):
+        try:
+            assert status_and_runs(dies) == status_and_runs(dies, method="HEAD") == (200, 2)
+            assert status_and_runs(dies, method="POST", body=b"a=1") == status_and_runs(dies, query="&_wpnonce=1") == (503, 1)
+            assert status_and_runs(crashes) == status_and_runs(refuses) == (503, 1)
+            assert status_and_runs(dies, dies, dies) == (503, 3 if name == "s4" else 2)
+        finally:
+            fates.clear()
 
 
 def test_a_busy_site_spreads_and_its_neighbour_does_not(node):

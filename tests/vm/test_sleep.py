@@ -92,10 +92,12 @@ def test_a_restart_and_a_suspension_leave_nothing_in_the_swap(cluster_with_site)
     cluster.do("php1", "restart", f"php-cgi@{SITE}")
     assert page(cluster)["since"] != first["since"]
     wait_asleep(cluster)
-    own, free = number(cluster, f"{SLICE}/memory.swap.current"), number(cluster, "/proc/meminfo", "SwapFree:")
+    own = number(cluster, f"{SLICE}/memory.stat", "zswapped ") // 1024
+    of_others = number(cluster, "/proc/meminfo", "Zswapped:") - own
     cluster.apply(cluster.cluster_file() + SECTION + "suspended = yes\n")
     wait_gone(cluster)
-    wait_for("its swap", lambda: number(cluster, "/proc/meminfo", "SwapFree:") >= free + own // 1024)
+    wait_for("its swap", lambda: number(cluster, "/proc/meminfo", "Zswapped:") <= of_others or time.sleep(1))
+    assert own > 1024
     cluster.apply(cluster.cluster_file() + SECTION)
 
 

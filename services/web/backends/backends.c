@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,8 @@
 
 #define KNOCK_MS 500  /* for a node's kernel to answer */
 #define LOOK_MS	 1000 /* how often one is looked at that is called dead, but answers */
+/* By its time, behind.lua tells a dead node from a page that has crashed its worker. */
+#define DEATH_FILE "/run/backends/death"
 
 struct gate {
 	struct worker_context context;
@@ -101,6 +104,8 @@ static void end_connections(const struct gate *gate, size_t i, bool unanswered)
 		gate->ports > GATE_PORTS_MAX; /* a search for each port would take too long */
 	int ended = 0;
 
+	if (!unanswered)
+		close(open(DEATH_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
 	for (size_t k = 0; k < (all ? 1 : gate->ports); k++) {
 		int there =
 			tcp_abort(gate->backend[i].address, all ? 0 : gate->port[k], unanswered);

@@ -326,7 +326,9 @@ static void ask_server(struct fetch *f, bool was_slow)
 	f->is_slow = loop_now_ms() >= begun_ms + STALE_AFTER_MS;
 	if (!in_time && head_status(f->response.text) < 500)
 		pages_note(f->key, NOTE_SLOW);
-	if (in_time && is_not_for_cache(f))
+	if (in_time && strstr(f->response.text, "\nSite Repeat:"))
+		tell_nginx(f, f->has_stale ? USE_STALE : ASK_ONCE);
+	else if (in_time && is_not_for_cache(f))
 		tell_nginx(f, ASK_A_WHILE);
 	else if (in_time)
 		judge(f);
