@@ -10,7 +10,7 @@
 #include "src/config/service.h"
 #include "src/syntax/report.h"
 
-#define SERVICES_MAX	 4096
+#define SERVICES_MAX	 4608
 #define POOL_MEMBERS_MAX 64
 #define CLUSTER_COPY	 "cluster"	       /* src/init/cluster_copy.h */
 #define AWAKE_LIST	 CLUSTER_COPY "/awake" /* below the run directory: a site on each line */

@@ -18,6 +18,7 @@ FILES = {
         for ($i = 0; $i < %d; $i++) $text = require "part-$i.php";
         echo json_encode(['since' => apcu_fetch('since'), 'text' => $text, 'ballast' => md5(apcu_fetch('ballast'))]);""" % PARTS,
     "large.php": b"<?php ini_set('memory_limit', '1G'); $text = str_repeat('x', 110 << 20); echo '{\"fits\": true}';",
+    "small.php": b"<?php echo '{}';",
     "leave.php": b"<?php echo '{}'; fastcgi_finish_request(); if (pcntl_fork() === 0) sleep(9999);",
     **{f"part-{number}.php": b"<?php return 'old';" for number in range(PARTS)},
 }
@@ -106,7 +107,7 @@ def test_a_process_that_a_page_has_left_behind_does_not_last_a_day(cluster_with_
     wait_gone(cluster_with_site)
 
 
-def test_without_the_swap_an_idle_site_is_stopped(cluster_with_site):
+def test_without_the_swap_a_site_rests_and_then_fetches_the_files_of_its_last_page(cluster_with_site):
     cluster = cluster_with_site
     cluster.do("php1", "stop", "swap")
     try:
@@ -114,5 +115,9 @@ def test_without_the_swap_an_idle_site_is_stopped(cluster_with_site):
         wait_gone(cluster)
     finally:
         cluster.do("php1", "start", "swap")
+    assert page(cluster, "small.php") == {}
+    wait_for("the end of the prefetch", lambda: cluster.service("php1", f"prefetch@{SITE}")["state"] == "ended")
+    before = cluster.asked("php1", "LOOKUP", SITE)
     page(cluster)
+    assert cluster.asked("php1", "LOOKUP", SITE) - before < PARTS / 4
     wait_asleep(cluster)

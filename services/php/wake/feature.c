@@ -7,7 +7,13 @@ static bool read_service(struct expansion *e)
 	return !cluster_any_site(e->cluster, site_can_rest) || variable_add(e, e->name);
 }
 
+static bool read_prefetch(struct expansion *e)
+{
+	return !site_can_rest(e->site) || variable_add(e, "prefetch");
+}
+
 static const struct variable variables[] = {
+	{"share.prefetch", OF_SITE, FORM_LIST, .read = read_prefetch},
 	{"wake", OF_CLUSTER, FORM_LIST, .read = read_service},
 	{0},
 };
@@ -15,6 +21,7 @@ static const struct variable variables[] = {
 static const struct worker workers[] = {
 	{"wake", wake_worker},
 	{"swap", swap_worker},
+	{"prefetch", prefetch_worker},
 	{0},
 };
 

@@ -9,5 +9,6 @@ extern const struct feature wake_feature;
 
 int wake_worker(int argc, char **argv);
 int swap_worker(int argc, char **argv);
+int prefetch_worker(int argc, char **argv);
 
 #endif
