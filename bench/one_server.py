@@ -12,7 +12,7 @@ from pages import DISK, LOADER, LOCAL_DATABASE, OPT, PHP, Local  # it sets the p
 
 import application
 
-MEMORY_MIB = 10752  # as the cluster with two php nodes
+MEMORY_MIB = 6656  # as the cluster
 NGINX = f"""daemon off;
 user root;
 pid /run/nginx.pid;

@@ -4,7 +4,7 @@ import collections
 import re
 import statistics
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from default_cluster import BLOG, PATIENCE_S, new_parser, print_table, running  # it sets the path of the others
 
@@ -13,10 +13,10 @@ import nodes
 PHP = nodes.of_role("php")
 
 
-def nfs_requests(cluster: nodes.Cluster) -> collections.Counter[str]:
+def nfs_requests(cluster: nodes.Cluster, site: str = BLOG, names: Sequence[str] = PHP) -> collections.Counter[str]:
     found: collections.Counter[str] = collections.Counter()
-    for node in PHP:
-        counts = cluster.read(node, "/proc/1/mountstats").partition(f"mounted on /srv/{BLOG} ")[2].partition("\ndevice ")[0]
+    for node in names:
+        counts = cluster.read(node, "/proc/1/mountstats").partition(f"mounted on /srv/{site} ")[2].partition("\ndevice ")[0]
         found.update({name: int(count) for name, count in re.findall(r"(?m)^\s+([A-Z_]+): (\d+)", counts)})
     return found
 

@@ -22,10 +22,9 @@ from baking import php
 from machine import Machine
 from state import DemoError, TooSmall
 
-PHP_NODES = int(os.environ.get("DEMO_PHP_NODES", "2"))
 NODES = {  # name: (role, last byte of the address)
     "data1": ("data", 11), "data2": ("data", 12),
-    **{f"php{number}": ("php", 20 + number) for number in range(1, PHP_NODES + 1)},
+    "php1": ("php", 21), "php2": ("php", 22),
     "web1": ("web", 31), "web2": ("web", 32),
 }
 ROLES = ("data", "php", "web")

@@ -117,7 +117,7 @@ const struct key own_top_keys[] = {
 	 KIND_PORT, .at = AT(gossip_port), .least = 1, .most = 65535},
 	{"gateway", "none", "IPv4 address of the default router of all nodes", 0, KIND_IPV4,
 	 .at = AT(gateway), .parts = PART(CLUSTER_NODES)},
-	{"idle-stop", "`never`", "time without a request after which a site rests, 1s to 24h", 0,
+	{"idle-stop", "`never`", "time without a request after which a site sleeps, 1s to 24h", 0,
 	 KIND_TIME, .at = AT(idle_stop_ms), .least = 1000, .most = 86400000, .none = "never",
 	 .parts = PART(CLUSTER_SHARES)},
 	{"ports", "`by-name`",

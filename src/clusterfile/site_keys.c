@@ -48,7 +48,7 @@ const struct key own_site_keys[] = {
 	 "name of the site's directory, database and backups; `site rename` sets it", 0, KIND_NAME,
 	 .at = AT(name)},
 	{"idle-stop", "as at the top",
-	 "time without a request after which the site rests, 1s to 24h, or `never`", 0, KIND_TIME,
+	 "time without a request after which the site sleeps, 1s to 24h, or `never`", 0, KIND_TIME,
 	 .at = AT(idle_stop_ms), .least = 1000, .most = 86400000, .none = "never"},
 	{0},
 };

@@ -88,6 +88,40 @@ static void sleepers_make_room_for_a_site_beyond_the_maximum(void **state)
 	assert_true(site[0].verdict == VERDICT_REST && site[AWAKE_MAX].verdict == VERDICT_NONE);
 }
 
+/* Each site has 48 MiB while it is awake, and 12 asleep. Its page takes one round. */
+static void a_crawler_costs_each_site_one_wake_and_one_sleep(void **state)
+{
+	enum { COUNT = 100, NODE_MIB = 2048, PASSES = 3 };
+	static struct sleeper site[COUNT];
+	struct room room = {.total_bytes = (uint64_t)NODE_MIB << 20, .swap = SWAP_HAS_ROOM};
+	unsigned count[VERDICT_SLEEP + 1] = {0};
+
+	(void)state;
+	for (size_t served = 0; served < (size_t)PASSES * COUNT;) {
+		uint64_t free_mib = NODE_MIB;
+		room.now_ms += PLAN_EVICT_MS;
+		for (size_t i = 0; i < COUNT; i++)
+			free_mib -= site[i].awake ? 48 : site[i].asleep * 12U;
+		assert_in_range(free_mib, NODE_MIB / 16, NODE_MIB);
+		assert_true(room.now_ms < (uint64_t)PASSES * COUNT * 3 * PLAN_EVICT_MS);
+		room.available_bytes = free_mib << 20;
+		struct sleeper *wanted = &site[served % COUNT];
+		wanted->wanted_ms = wanted->used_ms = room.now_ms;
+		wanted->until_ms = room.now_ms + PLAN_SLEEP_MS;
+		plan_decide(&room, site, COUNT);
+		for (struct sleeper *s = site; s < site + COUNT; s++) {
+			count[s->verdict]++;
+			s->awake = s->verdict ? s->verdict == VERDICT_WAKE : s->awake;
+			s->asleep = s->verdict ? s->verdict == VERDICT_SLEEP : s->asleep;
+		}
+		served += wanted->awake;
+		wanted->wanted_ms = 0;
+	}
+	assert_int_equal(count[VERDICT_REST] + count[VERDICT_STOP], 0);
+	assert_in_range(count[VERDICT_SLEEP], COUNT, count[VERDICT_WAKE]);
+	assert_in_range(count[VERDICT_WAKE], COUNT, PASSES * COUNT);
+}
+
 static void a_site_rests_after_its_time_unless_it_is_busy(void **state)
 {
 	struct sleeper site[] = {AWAKE(1, 1), {.awake = true}, {.awake = true, .busy = true}};
@@ -153,6 +187,7 @@ int main(void)
 		cmocka_unit_test(a_site_sleeps_after_its_time_and_rests_after_a_day),
 		cmocka_unit_test(a_sleeper_wakes_only_into_room_that_another_site_makes),
 		cmocka_unit_test(sleepers_make_room_for_a_site_beyond_the_maximum),
+		cmocka_unit_test(a_crawler_costs_each_site_one_wake_and_one_sleep),
 		cmocka_unit_test(the_last_room_goes_to_the_client_that_came_first),
 		cmocka_unit_test(an_unused_site_makes_room),
 		cmocka_unit_test(an_unused_site_makes_room_for_a_third_start),

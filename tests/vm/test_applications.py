@@ -1,12 +1,15 @@
 """WordPress and the SMF forum, unchanged, with their database: written and read through their own pages while each machine dies in turn."""
 
+import concurrent.futures
+import contextlib
 import os
+import re
 import sys
 import time
 
 import pytest
 
-from nodes import NODES, TOP, of_role, own_machines, recipe
+from nodes import NODES, TOP, of_role, own_machines, recipe, wait_for
 from reader import Reader
 
 sys.path.append(os.path.join(TOP, "tests", "helpers"))
@@ -15,6 +18,8 @@ from forum import Member  # noqa: E402
 from wiki import picture  # noqa: E402
 
 PATIENCE_S = 600  # an installer makes all tables in one page
+BLOG = "wordpress.example"
+SLOW_PAGE = b"<?php if (!file_exists('began')) { file_put_contents('began', 'yes'); sleep(999); } echo 'repeated';"
 
 
 def writes_while_machines_die(cluster, writer, measured, reconnects):
@@ -44,6 +49,35 @@ def writes_while_machines_die(cluster, writer, measured, reconnects):
         assert writer.ask(image) == (200, content)
 
 
+def sleeps_while_machines_die(cluster, writer):
+    def sleepers():
+        return [node for node in of_role("php") if re.match("awake: 0, asleep: [1-9]", cluster.service(node, "wake")["why"])
+                and f"/srv/{BLOG}" in cluster.mounts(node)] or time.sleep(2)
+
+    def has_web_node():
+        with contextlib.suppress(OSError):
+            return cluster.get("/", "b.example", 20)[0] == 200
+
+    def has_begun():
+        return cluster.read("data1", f"/data/{BLOG}/wordpress/began")
+
+    cluster.send("data1", BLOG, {"wordpress/slow.php": SLOW_PAGE})
+    cluster.apply(re.sub("(cron|warm-up) = .*\n", "", cluster.cluster_file()).replace("idle-stop = never", "idle-stop = 20s"))
+    wait_for("its page", lambda: writer.ask("/")[0] == 200, PATIENCE_S)
+    for role in ("data", "web", "php"):
+        home, *_ = wait_for("its sleep", sleepers, PATIENCE_S)
+        node = {"data": "data1", "web": "web1", "php": home}[role]
+        with concurrent.futures.ThreadPoolExecutor() as beside:
+            slow = beside.submit(cluster.get, "/slow.php", f"127.0.0.1:{cluster.port}", PATIENCE_S) if role == "php" else None
+            assert not slow or wait_for("the slow page", has_begun)
+            cluster.demo("kill", node)
+            assert not slow or slow.result() == (200, "repeated")
+        wait_for("a web node", has_web_node, PATIENCE_S)
+        assert "Twelve boxes" in writer.page("/")
+        cluster.demo("start", node)
+        cluster.wait_home(PATIENCE_S)
+
+
 def test_wordpress(measured):
     """The demo sends the form of its installer."""
     with own_machines("wordpress") as cluster:
@@ -51,12 +85,13 @@ def test_wordpress(measured):
         writer = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
         writer.log_in(recipe.application.USER, cluster.password())
         writer.choose_permalinks()
-        for site, version in (("wordpress.example", "8.4"), ("b.example", "8.2")):
+        for site, version in ((BLOG, "8.4"), ("b.example", "8.2")):
             assert cluster.get("/", site)[0] < 400
             pids = {node: service["pid"] for node in of_role("php") for service in cluster.status(node)["services"]
                     if service["name"] == f"php-cgi@{site}" and service["pid"]}
             assert {cluster.process_status(node, pid)["Name"] for node, pid in pids.items()} == {f"php-fpm{version}"}
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
+        sleeps_while_machines_die(cluster, writer)
 
 
 @pytest.mark.skipif("SMF" not in os.environ, reason="Debian has no SMF: SMF=DIR names its unpacked archive for a new installation")

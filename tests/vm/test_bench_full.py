@@ -8,7 +8,7 @@ PART = "full"
 
 def test_density():
     output = benchmarks.run("density", "--sites", 2, minutes=180)
-    assert min(figures(output, "| MiB in use before the first page |")) > 0 and min(figures(output, "| a warm page, s |")) > 0
+    assert figures(output, "| after its php node died |")[2] > 100 and min(figures(output, "| one server, idle |")) > 0
 
 
 def test_full():

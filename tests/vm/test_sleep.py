@@ -18,6 +18,7 @@ FILES = {
         for ($i = 0; $i < %d; $i++) $text = require "part-$i.php";
         echo json_encode(['since' => apcu_fetch('since'), 'text' => $text, 'ballast' => md5(apcu_fetch('ballast'))]);""" % PARTS,
     "large.php": b"<?php ini_set('memory_limit', '1G'); $text = str_repeat('x', 110 << 20); echo '{\"fits\": true}';",
+    "hoard.php": b"<?php for ($i = 0; $i < 130; $i++) file_put_contents('/tmp/hoard', str_repeat('x', 1 << 20), FILE_APPEND); echo '{}';",
     "small.php": b"<?php echo '{}';",
     "leave.php": b"<?php echo '{}'; fastcgi_finish_request(); if (pcntl_fork() === 0) sleep(9999);",
     **{f"part-{number}.php": b"<?php return 'old';" for number in range(PARTS)},
@@ -100,6 +101,13 @@ def test_a_restart_and_a_suspension_leave_nothing_in_the_swap(cluster_with_site)
     wait_for("its swap", lambda: number(cluster, "/proc/meminfo", "Zswapped:") <= of_others or time.sleep(1))
     assert own > 1024
     cluster.apply(cluster.cluster_file() + SECTION)
+
+
+def test_a_site_that_would_take_too_much_of_the_swap_rests(cluster_with_site):
+    cluster = cluster_with_site
+    cluster.apply(cluster.cluster_file() + SECTION.replace("96M", "170M"))
+    wait_for("the page", lambda: page(cluster, "hoard.php") == {})
+    wait_gone(cluster)
 
 
 def test_a_process_that_a_page_has_left_behind_does_not_last_a_day(cluster_with_site):

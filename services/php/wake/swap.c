@@ -23,8 +23,8 @@
 #define LABEL	   "supervisor-sleep"
 #define PAGE_BYTES 4096
 
-#define SLOTS_FACTOR   2    /* times the node's memory */
-#define POOL_PERCENT   "60" /* of the node's memory; beyond half of it, the swap counts as full */
+#define SLOTS_FACTOR   3    /* times the node's memory */
+#define POOL_PERCENT   "75" /* of the node's memory; beyond two thirds of it, the swap is full */
 #define SITE_DIVISOR   8
 #define SITE_MIN_BYTES (UINT64_C(128) << 20)
 #define LEFT_BYTES     (1 << 20)
@@ -77,7 +77,7 @@ enum swap_state swap_state(int cgroups)
 		return SWAP_NONE;
 	small_file_read(cgroups, "memory.zswap.current", text, sizeof(text));
 	return info.freeswap * info.mem_unit < site_max_bytes(&info) ||
-			       number_after(text, "") > info.totalram * info.mem_unit / 2
+			       number_after(text, "") > info.totalram * info.mem_unit / 3 * 2
 		       ? SWAP_FULL
 		       : SWAP_HAS_ROOM;
 }
