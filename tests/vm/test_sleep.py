@@ -67,6 +67,7 @@ def test_a_site_sleeps_in_little_memory_and_wakes_with_all_that_it_had(cluster_w
     assert asleep < awake / 2 and requests < PARTS / 2
     assert number(cluster, "/sys/block/zram0/mm_stat") == 4096, "the only swap device has only its header"
     assert len(cluster.read("php1", "/proc/swaps").splitlines()) == 2
+    wait_for("the usual setting", lambda: number(cluster, "/proc/sys/vm/vfs_cache_pressure") == 100)
 
 
 def test_a_sleeping_site_sees_a_changed_file(cluster_with_site):

@@ -309,6 +309,14 @@ static void follow_probe(struct waker *w, struct probe *probe)
 			  WEXITSTATUS(status) == PROBE_DONE ? probe->verdict : VERDICT_REST);
 }
 
+static bool is_paging_out(const struct waker *w)
+{
+	for (size_t i = 0; i < PROBES_MAX; i++)
+		if (w->probe[i].pid && w->probe[i].verdict == VERDICT_SLEEP)
+			return true;
+	return false;
+}
+
 static void hear_end(void *owner, const struct control_record *record)
 {
 	struct waker *w = owner;
@@ -398,6 +406,7 @@ int sites_step(struct waker *w)
 		if (w->sleeper[i].verdict)
 			follow_verdict(w, &cluster->share[i]);
 	}
+	swap_keep_names(is_paging_out(w));
 	if (w->untold)
 		tell_supervisor(w);
 	for (size_t i = 0; i < cluster->share_count; i++) {

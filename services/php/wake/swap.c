@@ -19,6 +19,7 @@
 
 #define DEVICE	   "/dev/zram0"
 #define ZSWAP	   "/sys/module/zswap/parameters/"
+#define PRESSURE   "/proc/sys/vm/vfs_cache_pressure"
 #define WRITEBACK  "memory.zswap.writeback"
 #define LABEL	   "supervisor-sleep"
 #define PAGE_BYTES 4096
@@ -90,7 +91,7 @@ static uint64_t resident_bytes(int cgroup)
 	return number_after(text, "anon ") + number_after(text, "\nshmem ");
 }
 
-/* In halves: a request for more than there is would also drop the site's cached names. */
+/* In halves: a request for more than there is would also drop the site's cached files. */
 bool swap_out(int cgroup)
 {
 	const struct sysinfo info = machine();
@@ -110,6 +111,24 @@ bool swap_out(int cgroup)
 		left = resident_bytes(cgroup);
 	}
 	return true;
+}
+
+void swap_keep_names(bool keep)
+{
+	static char usual[32] = "100";
+	static bool kept = true; /* perhaps by an earlier process */
+	char found[sizeof(usual)];
+
+	if (keep == kept)
+		return;
+	kept = keep;
+	small_file_read(AT_FDCWD, PRESSURE, found, sizeof(found));
+	if (keep == (strcmp(found, "1\n") == 0))
+		return;
+	if (keep)
+		memcpy(usual, found, sizeof(usual));
+	if (kernel_file_write(PRESSURE, keep ? "1" : usual) < 0)
+		log_warn("write %s", PRESSURE);
 }
 
 static bool is_ours(void)

@@ -17,5 +17,10 @@ enum swap_state { SWAP_NONE, SWAP_HAS_ROOM, SWAP_FULL };
 enum swap_state swap_state(int cgroups);
 /* Pages a cgroup out, which can take seconds. False: it would take too much of the swap. */
 bool swap_out(int cgroup);
+/*
+ * Call it with true while swap_out() runs anywhere. Otherwise the site would lose its cached file
+ * names, and look each one up again. The setting is the whole kernel's, so it does not stay.
+ */
+void swap_keep_names(bool keep);
 
 #endif
