@@ -1,5 +1,6 @@
 """An idle site keeps its mount and its compiled code, in compressed memory. The tests build on each other."""
 
+import contextlib
 import json
 import time
 
@@ -20,7 +21,7 @@ FILES = {
     "large.php": b"<?php ini_set('memory_limit', '1G'); $text = str_repeat('x', 110 << 20); echo '{\"fits\": true}';",
     "hoard.php": b"<?php for ($i = 0; $i < 130; $i++) file_put_contents('/tmp/hoard', str_repeat('x', 1 << 20), FILE_APPEND); echo '{}';",
     "small.php": b"<?php echo '{}';",
-    "leave.php": b"<?php echo '{}'; fastcgi_finish_request(); if (pcntl_fork() === 0) sleep(9999);",
+    "leave.php": b"<?php exec('sleep 9999 >/dev/null 2>&1 &'); echo '{}';",
     **{f"part-{number}.php": b"<?php return 'old';" for number in range(PARTS)},
 }
 
@@ -35,7 +36,7 @@ def cluster_with_site(reused):
 
 def page(cluster, name="page.php"):
     response = cluster.do("web1", "fcgi", f"{cluster.inside(NODES['php1'])}:{PORT}", f"/srv/{SITE}/{name}", "", timeout=120)
-    return json.loads(response.replace("\r", "").partition("\n\n")[2])
+    return json.loads(response.replace("\r", "").partition("\n\n")[2] or "null")
 
 
 def number(cluster, path, key=""):
@@ -83,8 +84,8 @@ def test_swap_does_not_lift_the_limit(cluster_with_site):
     cluster = cluster_with_site
     wait_asleep(cluster)
     kills = number(cluster, f"{SLICE}/memory.events", "oom_kill ")
-    with pytest.raises((CommandFailed, ValueError)):
-        page(cluster, "large.php")
+    with contextlib.suppress(CommandFailed):
+        assert page(cluster, "large.php") is None
     assert number(cluster, f"{SLICE}/memory.events", "oom_kill ") > kills
 
 
@@ -112,8 +113,10 @@ def test_a_site_that_would_take_too_much_of_the_swap_rests(cluster_with_site):
 
 
 def test_a_process_that_a_page_has_left_behind_does_not_last_a_day(cluster_with_site):
-    assert wait_for("the page", lambda: page(cluster_with_site, "leave.php") == {})
-    wait_gone(cluster_with_site)
+    cluster = cluster_with_site
+    cluster.apply(cluster.cluster_file() + SECTION + "shell = yes\n")
+    wait_for("the page", lambda: page(cluster, "leave.php") == {})
+    wait_gone(cluster)
 
 
 def test_without_the_swap_a_site_rests_and_then_fetches_the_files_of_its_last_page(cluster_with_site):
