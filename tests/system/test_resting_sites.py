@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import random
 import resource
@@ -193,3 +194,24 @@ def test_sites_in_a_folder(tmp_path, top, files, message):
         (tmp_path / f"sites/{number}.conf").write_bytes(text.encode())
     done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
     assert (done.returncode, (message or "2 shares") in done.stdout + done.stderr) == (bool(message), True), done.stderr
+
+
+def test_a_woken_site_reads_the_files_of_its_last_large_page_and_no_others():
+    with Front(sites(a="", b=""), idle_stop="1s") as node:
+        parts = [f"part-{number}.php" for number in range(50)]
+        for name in parts:
+            node.file("a.example", name, "")
+        node.file("a.example", "large.php", "<?php set_error_handler(fn () => exit('heard')); foreach (glob('part-*') as $part) require $part;")
+        assert node.ask("/large.php", host="a.example").body == b""
+        listed = node.path("a.example", ".sessions") / "included-files"
+        wait_for("the list", lambda: listed.exists() and set(listed.read_text().split()) == {"large.php", *parts})
+        wait_for("its rest", lambda: services_of(node) == [])
+        os.mkfifo(node.path("a.example") / "pipe")
+        listed.write_text("pipe\n../b.example/name.txt\n/srv/b.example/name.txt\n" + listed.read_text())
+        own, others = [node.path("a.example", name) for name in parts], node.path("b.example", "name.txt")
+        for path in (*own, others):
+            path.write_text("text")
+            os.utime(path, (0, 1))
+        node.tell("/", host="a.example")
+        wait_for("their reading", lambda: all(path.stat().st_atime for path in own))
+        assert others.stat().st_atime == 0

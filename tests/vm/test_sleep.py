@@ -129,6 +129,7 @@ def test_without_the_swap_a_site_rests_and_then_fetches_the_files_of_its_last_pa
         cluster.do("php1", "start", "swap")
     assert page(cluster, "small.php") == {}
     wait_for("the end of the prefetch", lambda: cluster.service("php1", f"prefetch@{SITE}")["state"] == "ended")
+    assert "part-7.php" in cluster.read("data1", f"/data/{SITE}/.sessions/included-files") and cluster.asked("php1", "OPEN", SITE) > PARTS
     before = cluster.asked("php1", "LOOKUP", SITE)
     page(cluster)
     assert cluster.asked("php1", "LOOKUP", SITE) - before < PARTS / 4
