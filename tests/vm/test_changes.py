@@ -78,6 +78,7 @@ def test_a_file_that_is_written_by_its_handle_is_seen_and_costs_no_neighbour_its
     is_seen(reused, 10)
     assert drops(reused) > before[0]
     assert drops(reused, "b.example") == before[1] or reused.do("php1", "log", "hear-changes").count("no longer tells") > silences
+    assert "drop the cached names" not in reused.do("php1", "log", "share@a.example")
     reused.do("data2", "lease", "move", "nfs-a", "data1")
     reused.wait_home()
 

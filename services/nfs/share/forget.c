@@ -20,23 +20,31 @@
 #define PRESSURE "/proc/sys/vm/vfs_cache_pressure"
 
 /* Of <linux/mount.h>. */
-enum { PICK_CLOEXEC = 1, CONFIG_RECONFIGURE = 7 };
+enum { PICK_CLOEXEC = 1, CONFIG_SET_FLAG = 0, CONFIG_RECONFIGURE = 7 };
 
 /*
- * A reconfiguration without options drops each unused name (reconfigure_super() in fs/super.c).
+ * A reconfiguration that changes nothing drops each unused name (reconfigure_super() in fs/super.c).
  * `drop_caches` would do that to all sites, and only in part if vm.vfs_cache_pressure is low.
  */
-static int forget(const char *directory)
+static int reconfigure(const char *directory, bool has_cache)
 {
 	const int fd = (int)syscall(SYS_fspick, AT_FDCWD, directory, PICK_CLOEXEC);
 
 	if (fd < 0)
 		return -1;
+	if (has_cache)
+		syscall(SYS_fsconfig, fd, CONFIG_SET_FLAG, "fsc", NULL, 0);
 	const int result = (int)syscall(SYS_fsconfig, fd, CONFIG_RECONFIGURE, NULL, NULL, 0);
 	const int error = errno;
 	close(fd);
 	errno = error;
 	return result;
+}
+
+/* NFS takes all options but `fsc` from the mount, and refuses a difference. */
+static int forget(const char *directory)
+{
+	return reconfigure(directory, true) == 0 ? 0 : reconfigure(directory, false);
 }
 
 int forget_listen(const char *site)
