@@ -91,7 +91,8 @@ def says(cluster, path, host="c.example"):
 
 
 def comes_changes_and_goes(cluster, before, measured):
-    begun = apply(cluster, before + SITE + "database = yes\ncron = * * * * * php ticked.php\n")
+    # A site that can rest gets no certificate of its own without an authority.
+    begun = apply(cluster, before + SITE + "idle-stop = never\ndatabase = yes\ncron = * * * * * php ticked.php\n")
     wait_for("the new site", lambda: (says(cluster, "/who.php") or "").startswith('{"php"'))
     measured("a new site's first page after the last node knew of it, s", round(time.monotonic() - begun, 1))
     wait_for("its certificate", lambda: "c.example" in cluster.certificate("c.example"))
