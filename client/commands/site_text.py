@@ -75,6 +75,8 @@ def limits(rows: list[Row]) -> Iterator[str]:
 
 def backup(part: Row) -> Iterator[str]:
     yield f"last good: {minute(part['last_good']) or 'never'}; last proved: {minute(part['last_proved']) or 'never'}"
+    if health.fits(every_s := part.get("every_s"), int) and every_s:
+        yield f"every {every_s // 60} min"
     yield from filter(None, [part["note"], part["proof_note"]])
 
 

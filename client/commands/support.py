@@ -24,7 +24,7 @@ PLAIN_KEYS = """cluster voters operators gateway nameserver timeserver trusted-p
     https hsts requests upload workers memory total-memory cpu processes port database-size database-connections database-cpus database-memory
     database-time mail quota nfs network tunnel-port health-port endpoint card tunnel-key host hetzner-floating-ip
     suspended short-name dashboard backup-keep backup-hour metrics-from metrics-port idle-stop ports front-proxy page-cache
-    page-cache-size client-requests client-connections proxy-protocol-from""".split()
+    page-cache-size client-requests client-connections proxy-protocol-from backup-every""".split()
 
 
 def redact(cluster_file: str) -> str:

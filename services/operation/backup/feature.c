@@ -16,7 +16,8 @@
 #define EXCLUDE_BYTES 1024
 #define KEEP_FORM     "`all`, or numbers such as \"7 daily, 4 weekly, 6 monthly, 2 yearly\""
 
-const char *const backup_keep_words[KEEP_KINDS] = {"daily", "weekly", "monthly", "yearly"};
+const char *const backup_keep_words[KEEP_KINDS] = {"hourly", "daily", "weekly", "monthly",
+						   "yearly"};
 
 const struct cluster_address *backup_address(const struct cluster *cluster)
 {
@@ -139,7 +140,8 @@ static const struct key top_keys[] = {
 	 "restic repository for the nightly backups: `s3:…`, `sftp:…` or `rest:…`",
 	 .set = set_repository},
 	{"backup-keep", "`7 daily, 4 weekly, 6 monthly`",
-	 "backups to keep of each site, also `N yearly`; `all` for an append-only repository",
+	 "backups to keep of each site, also `N hourly`, `N yearly`; `all` for an append-only "
+	 "repository",
 	 COMMAS, .set = set_keep},
 	{"backup-hour", "`1`", "hour of the day at which the backups begin, in UTC", 0, KIND_NUMBER,
 	 .at = offsetof(struct backup_settings, hour), .most = 23},
@@ -178,10 +180,13 @@ static const struct key site_keys[] = {
 	{"backup-exclude", "none",
 	 "paths that backups leave out, and restores leave alone; `*` matches within a name",
 	 REPEATS, .set = set_exclude},
+	{"backup-every", "`none`", "time between further backups, from `5m` to `12h`", SAME_PAGES,
+	 KIND_TIME, .at = offsetof(struct backup_site, every_ms), .least = 300000, .most = 43200000,
+	 .step = 60000, .none = "none"},
 	{0},
 };
 
-static const struct backup_settings defaults = {.hour = 1, .keep = {7, 4, 6}};
+static const struct backup_settings defaults = {.hour = 1, .keep = {[KEEP_DAILY] = 7, 4, 6}};
 
 #define AT(member) offsetof(struct backup_secrets, member)
 static const struct key node_keys[] = {
@@ -205,6 +210,12 @@ static void resolve(struct parser *parser)
 		config_report_add(
 			parser->report, parser->file, settings->line,
 			"backup: found no key \"backup-host-key\", expected one for SFTP");
+	for (size_t i = 0; !settings->repository && i < parser->cluster->share_count; i++)
+		if (backup_site(&parser->cluster->share[i])->every_ms)
+			config_report_add(parser->report, parser->file, 0,
+					  "[site %s] backup-every: found no key \"backup\" at the "
+					  "top, expected a repository",
+					  parser->cluster->share[i].section);
 }
 
 static bool check_node(const struct cluster *cluster, const struct cluster_node *self,

@@ -15,7 +15,7 @@
 
 extern const struct feature backup_feature;
 
-enum { KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_YEARLY, KEEP_KINDS };
+enum { KEEP_HOURLY, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_YEARLY, KEEP_KINDS };
 extern const char *const backup_keep_words[KEEP_KINDS];
 
 struct backup_settings {
@@ -35,6 +35,7 @@ static inline struct backup_settings *backup_settings(const struct cluster *clus
 
 struct backup_site {
 	struct words exclude; /* relative paths, in which * is a wildcard */
+	uint32_t every_ms;    /* 0: only in the night */
 };
 
 static inline struct backup_site *backup_site(const struct cluster_share *site)

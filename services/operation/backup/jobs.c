@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "services/operation/backup/changeover.h"
@@ -21,19 +20,31 @@ size_t job_count(const struct cluster *cluster)
 	return backup_settings(cluster)->repository ? 2 * (cluster->share_count + 1) : 0;
 }
 
+static struct job job_of(const struct cluster_share *site, enum job_kind kind, const char *suffix)
+{
+	struct job job = {.kind = kind,
+			  .every_s = site->suspended ? 0 : backup_site(site)->every_ms / 1000};
+
+	snprintf(job.subject, sizeof(job.subject), "%s", site->name);
+	snprintf(job.name, sizeof(job.name), "%s%s", site->name, suffix);
+	return job;
+}
+
 struct job job_at(const struct cluster *cluster, size_t index)
 {
 	const bool saves = index <= cluster->share_count;
 	const size_t site = index % (cluster->share_count + 1);
-	struct job job = {.kind = saves ? JOB_SAVES_SITE : JOB_PROVES};
 
 	if (site == 0)
-		return saves ? (struct job){JOB_SAVES_SETTINGS, JOB_CLUSTER, JOB_CLUSTER}
-			     : (struct job){JOB_CHECKS, JOB_CHECK, JOB_CHECK};
-	const char *name = cluster->share[site - 1].name;
-	snprintf(job.subject, sizeof(job.subject), "%s", name);
-	snprintf(job.name, sizeof(job.name), "%s%s", name, saves ? "" : JOB_PROOF);
-	return job;
+		return saves ? (struct job){JOB_SAVES_SETTINGS, JOB_CLUSTER, JOB_CLUSTER, 0}
+			     : (struct job){JOB_CHECKS, JOB_CHECK, JOB_CHECK, 0};
+	return job_of(&cluster->share[site - 1], saves ? JOB_SAVES_SITE : JOB_PROVES,
+		      saves ? "" : JOB_PROOF);
+}
+
+struct job job_of_interval(const struct cluster_share *site)
+{
+	return job_of(site, JOB_SAVES_AGAIN, JOB_INTERVAL);
 }
 
 const char *job_title(const struct job *job)
@@ -58,12 +69,12 @@ bool job_is_possible(const struct cluster *cluster, const struct job *job)
 }
 
 /* No old backup is removed unless the latest can be restored. */
-static int prove_and_prune(const struct cluster *cluster, const char *site)
+static int prove_and_prune(const struct cluster *cluster, const struct job *job)
 {
+	const char *site = job->subject;
 	const struct snapshots list = snapshot_list(cluster, site);
 	const struct snapshot *latest = snapshot_choose(&list, REQUEST_LATEST, false);
-	const size_t days =
-		howmany(cluster->share_count, record_proofs_a_night(cluster->share_count));
+	const size_t days = record_proof_days(cluster->share_count, job->every_s);
 	struct record saved;
 
 	record_read(cluster, site, &saved);
@@ -88,13 +99,14 @@ int job_run(const struct cluster *cluster, const struct job *job, bool may_creat
 		save_settings(cluster, may_create);
 		return 0;
 	case JOB_SAVES_SITE:
+	case JOB_SAVES_AGAIN:
 		return save_site(cluster, task_site(cluster, job->subject), may_create) ? 0
 											: JOB_WARNS;
 	case JOB_CHECKS:
 		proof_clean();
 		return !prune_repository(cluster, NULL, 1);
 	case JOB_PROVES:
-		return prove_and_prune(cluster, job->subject);
+		return prove_and_prune(cluster, job);
 	}
 	return 1;
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "services/operation/backup/jobs.h"
+#include "services/operation/backup/interval.h"
 #include "services/operation/backup/request.h"
 #include "services/operation/backup/schedule.h"
 #include "services/operation/backup/snapshot.h"
@@ -56,6 +56,11 @@ static const char *time_or(time_t time, const char *none)
 	return time ? task_text("%s", moment_text(time, text)) : none;
 }
 
+static const char *joined(const char *notes, const char *title, const char *note)
+{
+	return *note ? task_text("%s%s%s%s", notes, *notes ? "; " : "", title, note) : notes;
+}
+
 static void list_jobs(const struct cluster *cluster, bool json, bool *first)
 {
 	if (json)
@@ -64,24 +69,27 @@ static void list_jobs(const struct cluster *cluster, bool json, bool *first)
 		printf("%-32s %-20s  %-20s  %s\n", "SITE", "LAST GOOD", "LAST PROVED", "NOTE");
 	for (size_t i = 0; i < job_count(cluster); i++) {
 		const struct job job = job_at(cluster, i);
-		struct record record, proof;
+		struct record record, proof, again;
 		if (job.kind == JOB_PROVES)
 			break;
 		record_read(cluster, job.name, &record);
 		record_read(cluster, task_text("%s" JOB_PROOF, job.name), &proof);
+		record_read(cluster, task_text("%s" JOB_INTERVAL, job.name), &again);
+		const time_t good = interval_last_good(&again, &record);
+		const char *note =
+			joined(record.reason, "backup-every: ", interval_note(&again, &record));
 		if (!json) {
-			printf("%-32s %-20s  %-20s  %s%s%s%s\n", job_title(&job),
-			       time_or(record.good, "never"),
+			printf("%-32s %-20s  %-20s  %s\n", job_title(&job), time_or(good, "never"),
 			       time_or(proof.good, job.kind == JOB_SAVES_SITE ? "never" : "-"),
-			       record.reason, *record.reason && *proof.reason ? "; " : "",
-			       *proof.reason ? "proof: " : "", proof.reason);
+			       joined(note, "proof: ", proof.reason));
 			continue;
 		}
 		json_open(first, NULL, '{');
 		json_string(first, "site", job_title(&job));
-		json_string(first, "last_good", time_or(record.good, ""));
+		json_string(first, "last_good", time_or(good, ""));
+		json_number(first, "every_s", job.every_s);
 		json_number(first, "failures", record.failures);
-		json_string(first, "note", record.reason);
+		json_string(first, "note", note);
 		json_string(first, "last_proved", time_or(proof.good, ""));
 		json_string(first, "proof_note", proof.reason);
 		json_close(first, '}');

@@ -45,7 +45,10 @@ bool prune_repository(const struct cluster *cluster, const char *site, size_t da
 		log_warnx("restic check: %s", check.said);
 		return false;
 	}
-	for (size_t i = 0; i < KEEP_KINDS; i++)
+	/* --keep-hourly=72 would keep 72 nights of a site without `backup-every`. */
+	restic_add(&prune, task_text("--keep-within-hourly=%uh",
+				     backup_settings(cluster)->keep[KEEP_HOURLY]));
+	for (size_t i = KEEP_DAILY; i < KEEP_KINDS; i++)
 		restic_add(&prune, task_text("--keep-%s=%u", backup_keep_words[i],
 					     backup_settings(cluster)->keep[i]));
 	return forget(cluster, &prune);
@@ -54,8 +57,8 @@ bool prune_repository(const struct cluster *cluster, const char *site, size_t da
 bool prune_leftovers(const struct cluster *cluster, const struct snapshots *list,
 		     const struct snapshot *proved)
 {
-	static const time_t days_of[KEEP_KINDS] = {1, 7, 31, 366};
-	time_t days = RECENT_DAYS;
+	static const time_t days_of[KEEP_KINDS] = {[KEEP_DAILY] = 1, 7, 31, 366};
+	time_t days = MAX(RECENT_DAYS, howmany(backup_settings(cluster)->keep[KEEP_HOURLY], 24));
 	bool good = true;
 
 	if (proved->lacking)

@@ -33,6 +33,7 @@ static const char *give_up_backups(const struct cluster *cluster, const char *si
 	record_read(cluster, site, &record);
 	record_remove(cluster, site);
 	record_remove(cluster, task_text("%s" JOB_PROOF, site));
+	record_remove(cluster, task_text("%s" JOB_INTERVAL, site));
 	return record.good ? task_text("its backups remain in %s, for `restore --purged`", place)
 			   : "this cluster has no record of a good backup of it";
 }

@@ -1,7 +1,5 @@
 #include "services/operation/backup/queue.h"
 
-#include <string.h>
-
 #include "src/worker/alarms.h"
 
 #define CHECK_LIMIT_S  ((time_t)8 * 3600) /* longer than any backup's, so it goes after them */
@@ -28,6 +26,8 @@ enum queue_rank queue_rank(const struct queue_entry *e)
 
 time_t queue_limit_s(const struct queue_entry *e)
 {
+	if (e->job.kind == JOB_SAVES_AGAIN)
+		return e->job.every_s;
 	return e->job.kind >= JOB_CHECKS ? CHECK_LIMIT_S : record_limit_s(&e->record);
 }
 
@@ -42,6 +42,10 @@ static bool is_proof_due(const struct queue *q, const struct queue_entry *e, tim
 		return record_night(proof->failed, q->hour) != night;
 	if (proof->failures)
 		return record_is_due(proof, now, q->hour);
+	if (e->job.every_s)
+		has_turn =
+			proof->good > now || (night - record_night(proof->good, q->hour)) / 86400 >=
+						     (time_t)record_proof_days(q->sites, true);
 	return has_turn && backup->good && proof->known < night &&
 	       record_is_due(proof, now, q->hour) &&
 	       (proof->good > now || now - proof->good >= PROOF_SHARE * proof->took_s);
@@ -79,8 +83,9 @@ struct queue_entry *queue_next(const struct queue *q, time_t now)
 	size_t proved = 0;
 
 	for (size_t i = q->count / 2 + 1; i < q->count; i++)
-		proved += record_night(q->entry[i].record.good, q->hour) ==
-			  record_night(now, q->hour);
+		proved += !q->entry[i].job.every_s &&
+			  record_night(q->entry[i].record.good, q->hour) ==
+				  record_night(now, q->hour);
 	for (size_t i = 0; i < q->count; i++) {
 		struct queue_entry *e = &q->entry[i];
 		if (!e->blocked && (!best || place_of(e) < place_of(best)) &&
@@ -112,14 +117,13 @@ static FILE *begin_alarm(const struct queue_entry *e, time_t now)
 	else if (kind != JOB_PROVES && record_is_overdue(r, now))
 		fprintf(to = alarm_begin("backup", site), "%s has had no good backup for %d hours",
 			title, RECORD_OVERDUE_HOURS);
-	else if (strncmp(r->reason, JOB_WARNING, strlen(JOB_WARNING)) != 0)
+	else if (!job_is_warning(r->reason))
 		return NULL;
 	else if (kind == JOB_PROVES)
 		fprintf(to = alarm_begin("backup/repository", site),
 			"the repository of %s fails its check or prune", title);
 	else
-		fprintf(to = alarm_begin("backup/incomplete", site),
-			"the backup of %s lacks files or a database", title);
+		fprintf(to = alarm_begin("backup/incomplete", site), QUEUE_INCOMPLETE, title);
 	return to;
 }
 

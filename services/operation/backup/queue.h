@@ -7,6 +7,8 @@
 #include "services/operation/backup/jobs.h"
 #include "services/operation/backup/record.h"
 
+#define QUEUE_INCOMPLETE "the backup of %s lacks files or a database"
+
 struct queue_entry {
 	struct job job;
 	struct record record;
@@ -16,6 +18,8 @@ struct queue_entry {
 struct queue {
 	struct queue_entry *entry; /* numbered like the jobs */
 	size_t count;
+	struct queue_entry *interval; /* one for each site (interval.h); they follow the others */
+	size_t sites;
 	uint32_t hour;
 	bool settings_changed;
 };

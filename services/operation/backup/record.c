@@ -25,6 +25,7 @@
 #define REPOSITORY  "~repository"
 #define DATABASES   "~databases"
 #define PROOFS_MIN  3
+#define WEEK_DAYS   7
 
 static const char *path_of(const struct cluster *cluster, const char *job, const char *suffix,
 			   char path[PATH_MAX])
@@ -135,6 +136,11 @@ static time_t grown(time_t seconds, time_t failures)
 	return seconds << 2 * MIN(MAX(failures, 0), 5);
 }
 
+time_t record_pause_s(const struct record *record)
+{
+	return grown(PAUSE_MIN_S, record->failures);
+}
+
 time_t record_night(time_t now, uint32_t hour)
 {
 	return now - (now - hour * HOUR_S) % DAY_S;
@@ -148,7 +154,7 @@ bool record_is_due(const struct record *record, time_t now, uint32_t hour)
 	if (record_is_wanted(record))
 		return true;
 	if (record->failures > 0)
-		return labs(now - record->failed) >= grown(PAUSE_MIN_S, record->failures);
+		return labs(now - record->failed) >= record_pause_s(record);
 	return record->good < night || record->good > now + HOUR_S;
 }
 
@@ -165,4 +171,11 @@ bool record_is_overdue(const struct record *record, time_t now)
 size_t record_proofs_a_night(size_t sites)
 {
 	return MAX(PROOFS_MIN, howmany(sites, RECORD_ROUND_DAYS));
+}
+
+size_t record_proof_days(size_t sites, bool has_interval)
+{
+	const size_t days = howmany(sites, record_proofs_a_night(sites));
+
+	return has_interval ? MIN(days, WEEK_DAYS) : days;
 }

@@ -42,10 +42,14 @@ void record_write_databases(const struct cluster *cluster, const char *site, con
 bool record_is_wanted(const struct record *record);
 /* When the latest night of backups began. */
 time_t record_night(time_t now, uint32_t hour);
+/* Between the last failure and the next try. */
+time_t record_pause_s(const struct record *record);
 bool record_is_due(const struct record *record, time_t now, uint32_t hour);
 /* How long the next try may take. The shortest goes first, so a huge site delays no small one. */
 time_t record_limit_s(const struct record *record);
 bool record_is_overdue(const struct record *record, time_t now);
 size_t record_proofs_a_night(size_t sites);
+/* Between two proofs of a site. Only a proof prunes, so a site with many snapshots gets more. */
+size_t record_proof_days(size_t sites, bool has_interval);
 
 #endif

@@ -2,6 +2,7 @@
  * Runs the nightly jobs in the order of the queue (queue.h).
  *
  * One runs at a time. If it takes long, the backups of the other sites pass it in a second lane.
+ * The backups of `backup-every` (interval.h) have two further lanes, and give way to all of these.
  * The records are kept in memory, so the end of a job reads no file of another one.
  */
 #ifndef SUPERVISOR_SERVICES_BACKUP_SCHEDULE_H
@@ -9,7 +10,8 @@
 
 #include "services/operation/backup/queue.h"
 
-#define SCHEDULE_LANES 2
+#define SCHEDULE_NIGHT_LANES 2 /* they come first */
+#define SCHEDULE_LANES	     4
 /* A command creates this file when it has changed a record. */
 #define SCHEDULE_CHANGED "/tmp/records-changed"
 
