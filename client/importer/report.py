@@ -46,6 +46,7 @@ class Report:
     source: str
     site: str = ""
     state: str = "refused"  # or unfinished, or imported
+    result: str = "refused"  # as of the other `site` verbs (docs/operate/settings.md)
     error: str = ""
     pages: dict[str, str] = dataclasses.field(default_factory=dict)  # by host name: the status, and perhaps a location
     failed_urls: dict[str, str] = dataclasses.field(default_factory=dict)  # likewise: links of those pages, and folders with a .htaccess

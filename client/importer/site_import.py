@@ -29,6 +29,10 @@ from importer.section import Keys
 UNKNOWN_DISK_BYTES = 1 << 40
 
 
+class SiteExists(ClientError):
+    pass
+
+
 class Planner:
     """Knows the cluster as it will be after the accounts that were planned so far."""
 
@@ -60,7 +64,7 @@ class Planner:
             progress = Progress()  # somebody has opened it by hand, or has added another one
         is_same = self.site == name or importer.cpanel.user_of(progress.source) == (importer.cpanel.user_of(source.identity) or None)
         if progress.source != source.identity and not (self.command.has("--replace") and is_same):
-            raise ClientError(f"the site {name} exists, and was not imported from here; `site={name} --replace` overwrites it")
+            raise SiteExists(f"the site {name} exists, and was not imported from here; `site={name} --replace` overwrites it")
         if progress.source != source.identity or source.is_live:
             return Progress(source.identity, progress.keys, was_open=progress.was_open or not progress.source)
         return progress
@@ -120,7 +124,7 @@ def isolated(report: Report) -> Iterator[None]:
     try:
         yield
     except ClientError as error:
-        report.error = str(error)
+        report.error, report.result = str(error), "exists" if isinstance(error, SiteExists) else "refused"
     except importer.tar.DAMAGE as error:
         report.error = f"it is damaged, or no tar archive: {error}"
     except OSError as error:
@@ -155,12 +159,14 @@ def run(transport: Transport, command: Command) -> int:
     for number, (report, job) in enumerate(jobs, 1):
         say(f"{job.account.name}: {number} of {len(jobs)}")
         report.site, report.not_moved, report.lost = job.account.name, job.account.not_moved, job.account.lost
+        success = "unchanged" if job.progress.done else "applied"
         with isolated(report):
             if not job.progress.done:
                 (Arrival if isinstance(job.source, Export) else importer.move.Move)(transport, job).run()
             importer.report.complete(report, transport, job, planner.summary)
         kept = importer.move.read_progress(transport, job.account.name)
         report.state = "imported" if job.progress.done else "unfinished" if kept.source else "refused"
+        report.result = success if report.is_fine else {"imported": "not-ready", "unfinished": "partial", "refused": "refused"}[report.state]
     print(json.dumps([dataclasses.asdict(report) for report in reports]) if command.has("--json")
           else printable(importer.report.text_of(reports)))
     return 0 if all(report.is_fine for report in reports) else 1

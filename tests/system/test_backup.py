@@ -1,5 +1,6 @@
 """Backups and restores with the real restic, MariaDB, PHP and lighttpd. The tests are one story, in order."""
 
+import json
 import os
 import re
 import subprocess
@@ -157,7 +158,10 @@ def test_only_a_removed_site_is_purged(h):
     assert "nothing was deleted" in h.run("site", "purge", "old.example", code=1)
     for name in (".database", "..", "a.example/up"):
         h.run("site", "purge", name, "--yes", code=2)
-    h.run("site", "purge", "old.example", "--yes")
+    for words, code, result in ((["old.example"], 1, "refused"), ([A, "--yes"], 1, "exists"), (["old.example", "--yes"], 0, "applied"),
+                                (["old.example", "--yes"], 1, "no-site")):
+        answer = json.loads(h.do(h.active(), "site", "purge", *words, "--json", code=code).stdout)
+        assert (answer["code"], answer["result"]) == (code, result)
     assert not list(h.data.rglob("old?example*")) and h.sql("SELECT User FROM mysql.user WHERE User LIKE 'old%'") == []
     assert h.state("live.example")[1][-1] == "spam"
     assert "purge" in h.run("site", "clone", A, "live.example", "--yes", code=1)

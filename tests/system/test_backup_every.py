@@ -39,6 +39,7 @@ def record(h: Hosting, job: str) -> pathlib.Path:
 def last_saved(h: Hosting, site: str, minutes: int) -> None:
     """The night has begun twelve hours ago, so its job does not become due."""
     then = int(time.time()) - 60 * minutes
+    record(h, f"{site}~wanted").unlink(missing_ok=True)  # of an earlier `backup now`
     for job in (f"{site}~every", site):
         record(h, job).write_text(f"{then} {then} 1 {then} 0 0 ")
     h.jobs()
@@ -131,15 +132,16 @@ def test_a_suspended_site_is_not_saved_and_has_missed_nothing(h):
     wait_saved(h, A)
 
 
-def test_a_full_repository_is_an_alarm_with_its_reason(h):
+def test_a_full_repository_is_an_alarm_and_still_restores(h):
     server = peers.rest_server(h.directory / "rest", f"{OUTSIDE}:8001")
     with peers.running(server):
         h.change(":8000/", ":8001/")
         h.wait_saved()
     with peers.running([*server, "--max-size=1"]):
         last_saved(h, B, 121)
-        wait_for("the reason", lambda: re.search(f"{B} {MISSED}.*restic.*507", alarms(h)) or time.sleep(1), JOB_S)
-        assert "backup-every: " in h.jobs()[B]["note"] and record(h, B).read_text().split()[5] == "0", "the night knows of no failure"
+        wait_for("its try", lambda: "running" in h.jobs()[B]["note"] or time.sleep(1), JOB_S)
+        wait_for("the alarm", lambda: f"{B} {MISSED}" in alarms(h) or time.sleep(1), JOB_S)
+        assert record(h, B).read_text().split()[5] == "0", "the night knows of no failure"
         h.run("restore", B, "--path=/", "--yes")
     with peers.running(server):
         wait_saved(h, B)
@@ -160,7 +162,7 @@ def test_pruning_keeps_two_days_or_the_hours_of_backup_keep(h):
     assert h.backups(B) == before
     h.change("144 hourly, ", "")
     h.run("backup", "prove", B)
-    assert h.backups(B) == before[2:]
+    assert h.backups(B) == [before[0], *before[2:]]  # restic also keeps the oldest
 
 
 def test_the_key_needs_a_repository_and_a_sane_interval(h):

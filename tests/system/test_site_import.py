@@ -205,6 +205,7 @@ def test_the_report_judges_more_than_the_front_page(h):
     assert {url.removeprefix("https://judged.example"): status for url, status in report["failed_urls"].items()} == {
         "/bad.php?a=1&b": "500", "/gone.png": "404", "/my%20shop/missing-file.css": "500"}
     assert "mod_geoip" in notes and "each()" in str(report["php_errors"]) and report["pages"] == {"judged.example": "200"}
+    assert report["result"] == "not-ready"
     text = h.type("supervisor -H hosting site import first.tar.gz cpmove-judged.tar.gz quota=", code=1)
     assert text.startswith("Their PHP version is not supported: judged.example (7.4)") and "files: first.example judged.example" in text
     assert text.index("judged.example: imported") < text.index("first.example: imported")
@@ -218,8 +219,10 @@ def test_one_command_makes_the_final_copy_of_each_account_from_its_own_archive(h
     h.imports(archive("cpmove-one.tar.gz", "one", "old"), archive("cpmove-two.tar.gz", "two", "old"))
     later = [archive("cpmove-thief.tar.gz", "one", "stolen"), archive("backup-1.5.2027_03-00-00_one.tar.gz", "one", "newer"),
              archive("cpmove-two.tar.gz", "two", "newer")]
-    assert {report["state"] for report in h.imports(*later, code=1)} == {"refused"}
-    assert [report["state"] for report in h.imports(*later, "--replace", code=1)] == ["refused", "imported", "imported"]
+    assert {(report["state"], report["result"]) for report in h.imports(*later, code=1)} == {("refused", "exists")}
+    assert [(report["state"], report["result"]) for report in h.imports(*later, "--replace", code=1)] == [
+        ("refused", "exists"), ("imported", "applied"), ("imported", "applied")]
+    assert [report["result"] for report in h.imports(later[2], "missing", code=1)] == ["unchanged", "refused"]
     wait_for("the new files", lambda: h.get("one.example") == h.get("two.example") == (200, "newer"))
 
 
@@ -256,7 +259,7 @@ def test_a_dump_that_never_ends_is_given_up_and_can_be_purged(h):
     client = f"PYTHONPATH={TOP}/client SUPERVISOR={BINARY} python3 -Bc 'import importer.move, main; importer.move.LOAD_S = 5; exit(main.main())'"
     before, archive = h.state(), h.pack(account("slow", {"mysql/slow_db.sql": DUMP % "DO SLEEP(99999);"}))
     [report] = json.loads(h.type(f"{client} -H hosting site import {archive} workers=2 quota= --yes --json", code=1))
-    assert report["state"] == "unfinished" and "no response" in report["error"] and h.get("slow.example")[0] == 403
+    assert (report["state"], report["result"]) == ("unfinished", "partial") and "no response" in report["error"] and h.get("slow.example")[0] == 403
     h.type("for verb in remove purge; do supervisor -H hosting site $verb slow.example --yes; done")
     assert h.state() == before
 

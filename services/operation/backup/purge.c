@@ -45,10 +45,15 @@ void request_purge(struct worker_context *context, const struct request *request
 	char path[PAIR_PATH_BYTES];
 
 	task_lock(site, true);
-	if (!worker_reload(context) || cluster_find_share(context->cluster, site))
+	if (!worker_reload(context))
+		fatalx("cannot read the cluster file");
+	answer_result("exists");
+	if (cluster_find_share(context->cluster, site))
 		fatalx("%s is still a site: run `site remove` first", site);
+	answer_result("no-site");
 	if (!task_exists(top) && !task_exists(trash))
 		fatalx("found no data of a site with the short name %s", site);
+	answer_result("partial");
 	if (cluster_database(context->cluster))
 		site_database_drop(site);
 	task_remove(task_text(PAIR_STORE "/%s.pem", site));
@@ -71,6 +76,7 @@ void request_purge(struct worker_context *context, const struct request *request
 		task_rename(top, task_text("%s/trash", trash));
 	task_remove(trash);
 	task_sync();
+	answer_result("applied");
 	answer_line(task_text("deleted the files, the database and the certificates of %s; %s",
 			      site, backups));
 }

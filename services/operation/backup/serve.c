@@ -66,6 +66,7 @@ static _Noreturn void run_command(struct server *s, int client)
 		fatalx("a client has sent no request");
 	log_init("supervisor");
 	answer_begin((char *[]){request.json ? "--json" : NULL, NULL});
+	answer_result(request.action == ACTION_PURGE ? "refused" : NULL);
 	if (!s->active)
 		fatalx("expected this command on the data node that has served the address %s for "
 		       "%d s: see `supervisor lease`",

@@ -196,9 +196,11 @@ int cmd_site_purge(int argc, char **argv)
 	const char *question =
 		task_text("Delete the files, the database and the certificates of %s for ever?",
 			  request.site);
-	return options.yes || confirm(question, "nothing was deleted", "--yes deletes")
-		       ? send_request(&options, &request)
-		       : EXIT_NO;
+	answer_result("refused");
+	if (!options.yes && !confirm(question, "nothing was deleted", "--yes deletes"))
+		return EXIT_NO;
+	answer_result("unknown"); /* unless the service responds */
+	return send_request(&options, &request);
 }
 
 int cmd_files_diff(int argc, char **argv)
