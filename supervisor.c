@@ -20,6 +20,7 @@
 #include "services/operation/examine/feature.h"
 #include "services/operation/machine/feature.h"
 #include "services/operation/monitor/feature.h"
+#include "services/operation/move/feature.h"
 #include "services/operation/notify/feature.h"
 #include "services/operation/operator/feature.h"
 #include "services/operation/quarantine/feature.h"
@@ -105,6 +106,7 @@ const struct feature *const features[] = {
 	&vm_feature,
 	&kernel_feature,
 	&quarantine_feature,
+	&move_feature,
 	&outgoing_feature,
 	NULL,
 };

@@ -12,7 +12,7 @@ from connection import clusters, routing
 from connection.clusters import ClientError, UsageError
 from connection.command import Command, parse
 from connection.transport import Transport, printable
-from exporter import site_export
+from exporter import site_export, site_move
 from importer import site_import
 from installation import connect, create, defaults, members, repair, rescue, restart, revive, upgrade, vm_move
 
@@ -94,6 +94,8 @@ def run(transport: Transport, command: Command) -> int:
         return site_import.run(transport, command)
     if command.action == "site export":
         return site_export.run(transport, command)
+    if command.action == "site move":
+        return site_move.run(transport, command)
     if command.verb == "vm":
         return answer(command, vm_move.run(transport, command))
     if command.verb == "support":

@@ -6,7 +6,7 @@ from connection.clusters import UsageError
 
 USAGE = "usage: supervisor -H CLUSTER [--node=NODE|all] VERB [ARGUMENT...]"
 WITH_VALUE = ("--link", "--lines", "-n", "--run", "--images", "--pause", "--timeout", "--since", "--grep", "--as-of", "--path", "--restore",
-              "--data-disk", "--secrets")
+              "--data-disk", "--secrets", "--to", "--via")
 WITH_OWN_NODE_OPTION = ("check", "audit")
 
 

@@ -33,6 +33,10 @@ def scratch() -> IO[bytes]:
     return tempfile.TemporaryFile(dir=os.environ.get("TMPDIR") or "/var/tmp")
 
 
+class NoSite(ClientError):
+    pass
+
+
 class Site:
     def __init__(self, transport: Transport, word: str) -> None:
         self.transport = transport
@@ -42,12 +46,13 @@ class Site:
         with contextlib.suppress(UnicodeError):
             host = word.lower().removesuffix(".").encode("idna").decode()
         if not (rows := [row for row in listed["sites"] if word == row["site"] or host in (row["site"], row["host"])]):
-            raise ClientError(f"{transport.cluster.name} has no site {word}; `site list` shows them")
+            raise NoSite(f"{transport.cluster.name} has no site {word}; `site list` shows them")
         self.name, self.host, self.has_database = rows[0]["site"], rows[0]["host"], rows[0]["database"]
         self.disk_bytes = listed["disk_bytes"]
         top, *parts = cluster_file.sections(summary["text"])
         sections = [part for part in parts if cluster_file.site_of(part)]
-        self.keys = importer.exported.read_keys(sections[[site["site"] for site in summary["sites"]].index(self.name)])
+        self.summary, self.section = summary, sections[[site["site"] for site in summary["sites"]].index(self.name)]
+        self.keys = importer.exported.read_keys(self.section)
         self.keys.setdefault("php-version", cluster_file.values(top, "php-version") or summary["php_versions"][:1])
         if self.keys.get("suspended") in (["restoring"], ["empty"]):
             raise ClientError(f"{self.host} waits for the end of a restore")
@@ -85,13 +90,14 @@ class Site:
         for line in (line for line in lines if line in complaints or TORN.search(line)):
             say(f"{self.host}: {line.removeprefix('supervisor: ')}")
 
-    def listing(self) -> dict[str, str]:
-        """Each path, after its folder, with a text that changes with its file, from the next second on. That of a folder begins with d."""
+    def listing(self, top: str = "") -> dict[str, str]:
+        """Each path, after its folder, with a text that changes with its file. That of a folder begins with d."""
         found, total = {}, 0
-        with self._output(["files", "list", self.name, "--json"]) as output:
+        with self._output(["files", "list", self.name, f"/{top}", "--json"]) as output:
             for row in map(json.loads, output):
                 if path := urllib.parse.unquote(row.get("path", "/")[1:], errors="surrogateescape"):
-                    found[path] = f"d {row['mode']}" if row["directory"] else f"f {row['bytes']} {row['inode']} {row['changed']}"
+                    changed = f"{row['changed']} {row.get('changed_ns', 0)}"
+                    found[path] = f"d {row['mode']}" if row["directory"] else f"f {row['bytes']} {row['inode']} {changed}"
                     total += row["bytes"]
         if 0 < self.disk_bytes < total:
             raise ClientError(f"{self.host}: found {total >> 20} MiB of files, more than the disk has: see its sparse files in `files list`")

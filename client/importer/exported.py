@@ -23,7 +23,7 @@ FORMAT = 1
 FACTS, SECTION, CERTIFICATE, MAIN_DUMP, FILES = "export.json", "site.conf", "certificate.pem", "database.sql", "files/"
 TOP_ENDING = ".export"  # of the one folder at its top
 MAIN = ""  # as the name of the site's main database
-OF_CLUSTER = ("address", "user", "port", "seed")  # they mean nothing in another one
+OF_CLUSTER = ("address", "user", "port", "seed", "moving", "moved-to", "moved-from")  # they mean nothing in another one
 REPEATED = (*LATER, "front-controllers", "redirect", "header", "closed", "no-php", "password", "rate-limit", "backup-exclude", "php", "warm-up")
 # What an owner may choose. Other keys give a site more of the cluster.
 OF_OWNER = (*REPEATED, "root", "rewrite", "cache", "https", "hsts", "balance", "page-cache", "php-version", "php-extensions", "htaccess", "shell",

@@ -51,7 +51,10 @@ static const struct option options[] = {
 	{"--suspended", NULL, NULL, PLACE(suspended), "leave the site suspended"},
 	{"--timeout", "SECONDS", NULL, PLACE(for_client),
 	 "time for a node to get ready (create: 900, upgrade: 600)"},
-	{"--to", "ADDRESS", NULL, PLACE(to), "only connections to this IP address"},
+	{"--to", "TARGET", NULL, PLACE(to),
+	 "the IP address of connections, or the cluster of a move"},
+	{"--via", "ADDRESS", NULL, PLACE(for_client),
+	 "forward a moved site's requests to this address"},
 	{"--watch", NULL, NULL, PLACE(watch), "print events as they happen"},
 	{"--yes", NULL, NULL, PLACE(yes), "do not ask for confirmation"},
 	/* These are every verb's. */

@@ -363,6 +363,12 @@ static bool set_slice(struct service_reader *reader, const struct place *place,
 	return true;
 }
 
+/* With port 0, a client chooses only its own address. */
+static bool is_bind_port(const struct place *place, const char *word)
+{
+	return strcmp(word, "0") == 0 || key_port(place, word);
+}
+
 #define DEF(field)   offsetof(struct service_draft, def.field)
 #define DRAFT(field) offsetof(struct service_draft, field)
 
@@ -596,9 +602,11 @@ const struct key service_keys[] = {
 	{"paths-execute", "any",
 	 "files and directories that the service may read and execute, or `none`; enables Landlock",
 	 NONE, .at = DEF(cage.paths[CAGE_EXECUTE]), .each = value_path, .cage = 1u << CAGE_PATHS},
-	{"tcp-bind", "any", "TCP ports that the service may bind, at most 64, or `none`",
-	 SOME | LISTS | NONE, .at = DEF(cage.bind_ports), .each = key_port, .most = CAGE_PORTS_MAX,
-	 .cage = 1u << CAGE_TCP_BIND},
+	{"tcp-bind", "any",
+	 "TCP ports that the service may bind, at most 64, or `none`; `0`: one that the kernel "
+	 "chooses",
+	 SOME | LISTS | NONE, .at = DEF(cage.bind_ports), .each = is_bind_port,
+	 .most = CAGE_PORTS_MAX, .cage = 1u << CAGE_TCP_BIND},
 	{"tcp-connect", "any",
 	 "TCP ports or ranges (`8000-8999`) that the service may connect to, at most 64, or `none`",
 	 SOME | LISTS | NONE, .at = DEF(cage.connect_ports), .each = key_port,

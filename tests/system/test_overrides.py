@@ -73,6 +73,25 @@ def test_a_block_needs_nginx_and_a_template_that_knows_it(tmp_path):
     assert "for the key block-agent of a.example" in check(tmp_path, old, "block-agent = EvilBot", "front-proxy = yes\n")
 
 
+@pytest.mark.parametrize("keys", ["moving = in", f"moved-from = {'a' * 32} 192.0.2.1", f"moved-to = {'a' * 32} 192.0.2.1"])
+def test_a_move_needs_nginx_and_files_that_know_it(tmp_path, keys):
+    keys, top = f"suspended = yes\n{keys}", "front-proxy = yes\n"
+    assert "expected front-proxy = yes" in check(tmp_path, {}, keys)
+    own = {f"nginx/{name}": source_of(f"nginx/{name}").read_text() for name in ("nginx.conf.in", "sites.conf.in", "nginx.service")}
+    assert check(tmp_path, own, keys, top) == ""
+    for name, text in {"nginx.conf.in": "$is_forwarder", "sites.conf.in": "%{share.moved-to}", "nginx.service": " 443"}.items():
+        errors = check(tmp_path, own | {f"nginx/{name}": own[f"nginx/{name}"].replace(text, "")}, keys, top)
+        assert f"{name}: found no" in errors and "for the key mov" in errors
+
+
+@pytest.mark.parametrize("keys, error", [
+    ("moving = in", "expected suspended = yes"), (f"moved-to = {'a' * 32} 192.0.2.1", "expected suspended = yes"),
+    (f"moved-to = {'a' * 32}", "IPv4 addresses"), (f"moved-to = {'a' * 32} example.org", "example.org"),
+    ("moved-from = abc 192.0.2.1", "32 hexadecimal"), ("moving = out", "TOKEN DEADLINE"), (f"moving = out {'a' * 32} 0", "expected suspended = yes")])
+def test_a_wrong_key_of_a_move_is_refused(tmp_path, keys, error):
+    assert error in check(tmp_path, {}, keys, "front-proxy = yes\n")
+
+
 def test_a_line_in_a_comment_asks_for_no_password(tmp_path):
     text = source_of("lighttpd/lighttpd.conf.in").read_text().replace('$REQUEST_HEADER["Site-Password"]', "#")
     assert "for the key password of a.example" in check(tmp_path, {"lighttpd/lighttpd.conf.in": text}, "password = /c /.htpasswd")

@@ -608,7 +608,7 @@ static const struct refused refused[] = {
 	    "paths-read: found \"etc\", expected an absolute path without //, . and .."),
 	ROW("paths-write = /a optional /b",
 	    "paths-write: found \"optional\", expected an absolute path without //, . and .."),
-	ROW("tcp-bind = 0", "tcp-bind: found \"0\", expected a number from 1 to 65535"),
+	ROW("tcp-connect = 0", "tcp-connect: found \"0\", expected a number from 1 to 65535"),
 	ROW("deny-ports =" SIXTEEN SIXTEEN SIXTEEN SIXTEEN " 1",
 	    "deny-ports: found 65 words, expected at most 64"),
 	ROW("tcp-connect = http", "tcp-connect: found \"http\", expected a number from 1 to 65535"),

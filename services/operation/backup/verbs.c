@@ -23,7 +23,7 @@
 /* What belongs to the live site alone. */
 #define NOT_CLONED                                                                                \
 	"address user port short-name suspended names redirect cron mail mail-from seed warm-up " \
-	"hsts host-root database-names backup-every"
+	"hsts host-root database-names backup-every moving moved-to moved-from"
 #define CLONE_KEYS "mail = none\nheader = X-Robots-Tag: noindex, nofollow\nsuspended = empty\n"
 
 static int send_request(const struct client_options *options, struct request *request)

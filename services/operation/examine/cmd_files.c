@@ -74,6 +74,7 @@ static void print_file(int fd, const char *name, const char *path, const struct 
 		json_bool(&first, "directory", S_ISDIR(st->st_mode));
 		json_string(&first, "link", leads_to);
 		json_number(&first, "inode", (int64_t)st->st_ino);
+		json_number(&first, "changed_ns", st->st_ctim.tv_nsec);
 		json_close(&first, '}');
 	} else {
 		printf("%s  %-20s  %s %10lld  %s%s%s%s\n", changed, modified, mode,
@@ -188,9 +189,9 @@ int cmd_files_tar(int argc, char **argv)
 		return usage_error(argv[0], "found --json, but the output is an archive");
 	if (target.options.listed && *target.path)
 		return usage_error(argv[0], "found a PATH and --listed, expected one of them");
-#define TAR "/usr/bin/tar", "--create", "--file=-", "--no-unquote", "--numeric-owner"
-	char *const tree[] = {
-		TAR, "--format=posix", "--sparse", "--", *target.path ? target.path : ".", NULL};
+#define TAR \
+	"/usr/bin/tar", "--create", "--file=-", "--no-unquote", "--numeric-owner", "--format=posix"
+	char *const tree[] = {TAR, "--sparse", "--", *target.path ? target.path : ".", NULL};
 	/* Each file is whole by itself: the other name of a hard link may not be listed. */
 	char *const listed[] = {TAR,	  "--hard-dereference", "--no-recursion",
 				"--null", "--files-from=-",	NULL};

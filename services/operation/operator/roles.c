@@ -42,7 +42,9 @@ static bool is_listed(const char *list, const char *word)
 
 bool operator_key_is_secret(const char *name)
 {
-	return is_listed("notify heartbeat php header cron new-site database-user", name);
+	return is_listed(
+		"notify heartbeat php header cron new-site database-user moved-to moved-from",
+		name);
 }
 
 /* The option that `word` names, if a row of this verb and role has it. */

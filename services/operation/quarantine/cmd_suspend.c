@@ -1,6 +1,7 @@
 /* supervisor suspend SITE, supervisor resume SITE: change the site's key `suspended`. */
 #include "services/nfs/nfsd/culprit.h"
 #include "services/nfs/nfsd/exports.h"
+#include "services/operation/move/feature.h"
 #include "services/operation/quarantine/feature.h"
 #include "services/operation/settings/cmd_apply.h"
 #include "services/operation/site/site_edit.h"
@@ -31,13 +32,16 @@ static const char *change(struct arena *arena, const char *word, const char *tex
 		log_warnx("found \"%s\", expected a site of the cluster file", word);
 	if (!site)
 		return NULL;
-	if (site->suspended == to)
+	/* Both verbs end the pause of a move, which would undo them. */
+	const bool paused = move_site(site)->step == MOVE_OUT;
+	if (site->suspended == to && !paused)
 		return text;
 	if (site->suspended == SITE_RESTORING || site->suspended == SITE_EMPTY) {
 		log_warnx("%s waits for the end of a restore", site->name);
 		return NULL;
 	}
-	return site_edit_change(arena, text, site->section, NULL, "suspended",
+	return site_edit_change(arena, text, site->section, NULL,
+				paused ? "suspended moving" : "suspended",
 				to == SITE_SUSPENDED ? "suspended = yes\n" : "");
 }
 

@@ -5,6 +5,8 @@
  * A starting NFS server refuses a convicted site without this worker. That ends the crashes, but
  * leaves the site with broken mounts. So it is suspended in the cluster file, which nodes of every
  * release obey. It is in quarantine until an operator ends that suspension.
+ *
+ * It also resumes a site whose `site move` was killed during the pause.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +15,7 @@
 
 #include "services/nfs/nfsd/exports.h"
 #include "services/nfs/nfsd/faults_disk.h"
+#include "services/operation/move/feature.h"
 #include "services/operation/quarantine/feature.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -158,6 +161,7 @@ int quarantine_worker(int argc, char **argv)
 		if (first)
 			worker_ready();
 		suspend_next(&q);
+		move_end_pauses(q.context.cluster);
 		worker_pause(&q.context, reload, LOOK_MS);
 	}
 }

@@ -105,6 +105,8 @@ static const struct verb verbs[] = {
 	 "move in cPanel archives, or USER@HOST:PATH", .role = VERB_LOCAL},
 	{"site", cmd_client, "export SITE", "print an archive for `site import`",
 	 .role = VERB_LOCAL},
+	{"site", cmd_client, "move SITE... --to=CLUSTER [--via=ADDRESS] [--force] [--yes]",
+	 "move running sites to another cluster", .role = VERB_LOCAL},
 	{"site", cmd_site, "remove SITE [--yes]", "remove a site, and keep its files",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store"},
 	{"site", cmd_site, "rename SITE NAME [--yes] [--force]",

@@ -123,6 +123,13 @@ static int inspect_link(struct walk *walk, int fd, const char *name, int depth)
 	return 0;
 }
 
+/* `site move` brings sessions and waiting mail. */
+static bool is_named(const struct walk *walk, const char *name)
+{
+	return strcmp(name, walk->inspection->filled) == 0 &&
+	       (strcmp(name, SESSIONS) == 0 || strcmp(name, ".mail") == 0);
+}
+
 static tree_each inspect_one;
 
 static int inspect_entry(struct walk *walk, int fd, const char *name, int depth)
@@ -130,7 +137,7 @@ static int inspect_entry(struct walk *walk, int fd, const char *name, int depth)
 	struct stat st;
 
 	/* Of a backup: the present ones stay. */
-	if (depth == 0 && served_is_kept(name))
+	if (depth == 0 && served_is_kept(name) && !is_named(walk, name))
 		return tree_remove(fd, name);
 	if (fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return -1;

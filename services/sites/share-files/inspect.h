@@ -12,6 +12,7 @@
 struct inspection {
 	const char *site;
 	bool has_apache;
+	const char *filled; /* the path that the operator has named; "": the whole site */
 	/* A message for the operator. It may contain any byte of the archive. */
 	void (*note)(void *owner, const char *text);
 	void *owner;

@@ -381,6 +381,7 @@ static int inspect(struct upload *u, int stage_fd, int into_fd)
 {
 	u->inspection = (struct inspection){.site = u->share->name,
 					    .has_apache = site_has_apache(u->share),
+					    .filled = u->request.path,
 					    .note = pass_note,
 					    .owner = u};
 	if (fchmod(into_fd, 0755) == 0 && inspect_tree(stage_fd, &u->inspection) == 0)

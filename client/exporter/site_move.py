@@ -1,0 +1,414 @@
+"""supervisor -H ONE site move SITE… --to=TWO (docs/sites/move.md).
+
+1. The target gets the site, suspended, and its files. The source serves meanwhile.
+2. The source pauses it. Each php node confirms that it has stopped the site and flushed its writes.
+3. The target gets the changed files and the databases. The source is read again, and must be unchanged.
+4. The source gives it up, and forwards its requests from then on. The target starts it.
+
+The cluster files hold the state: services/operation/move/feature.h has the rules. This machine keeps only a record in the source's folder
+`moves`. Until step 4, the record shows that the target's copy is this machine's to write.
+"""
+
+import contextlib
+import dataclasses
+import fcntl
+import hashlib
+import ipaddress
+import json
+import os
+import re
+import secrets
+import tarfile
+import threading
+import time
+from collections.abc import Iterable, Iterator
+from typing import IO
+
+import importer.exported
+import importer.files
+import importer.section
+from connection import clusters, routing
+from connection.clusters import ClientError, Cluster, Node, UsageError
+from connection.command import Command
+from connection.dialog import confirm, say
+from connection.transport import Transport, Unreachable, for_each, printable
+from exporter import mirror
+from exporter.live import NoSite, Site
+from importer.account import Account
+from importer.exported import OF_CLUSTER, databases_of
+from importer.move import run as ask
+from importer.section import Summary
+from installation import cluster_file
+
+PAUSE_S, EXTEND_S = 120, 30  # the source resumes the site if this client does not extend the pause
+FLUSH_S = 300
+PASSES, FEW_PATHS = 3, 50
+FAILURES = (ClientError, tarfile.ReadError, OSError)
+DUMP_TIME = re.compile(rb"\n-- Dump completed on [-\d :]+\n\Z")
+
+
+@dataclasses.dataclass
+class Record:
+    key: str = ""  # of `moved-from`
+    copied: mirror.Stamps = dataclasses.field(default_factory=dict)
+
+
+@dataclasses.dataclass
+class Report:
+    site: str
+    to: str
+    state: str = "not-moved"  # or moved, or unfinished: it may be offline
+    error: str = ""
+    not_moved: list[str] = dataclasses.field(default_factory=list)
+    pause_seconds: float | None = None
+
+
+def words_of(site: Site, key: str) -> list[str]:
+    return " ".join(cluster_file.values(cluster_file.joined(site.section), key)).replace('"', "").split()
+
+
+def key_of(site: Site, key: str) -> str:
+    return "".join(words_of(site, key)[:1])
+
+
+def is_arriving(site: Site) -> bool:
+    return key_of(site, "moving").startswith("in")
+
+
+def forwards_to(site: Site, other: Site) -> bool:
+    return key_of(site, "moved-to") == key_of(other, "moved-from") != ""
+
+
+def has_left(site: Site, other: Site) -> bool:
+    """For the cluster of `other`. A site that moves back keeps its key, which a third cluster may have too."""
+    returns = is_arriving(other) and key_of(other, "moved-to")
+    return forwards_to(site, other) and not is_arriving(site) and (not returns or forwards_to(other, site))
+
+
+def find(transport: Transport, word: str) -> Site | None:
+    with contextlib.suppress(NoSite):
+        return Site(transport, word)
+    return None
+
+
+def summary_of(transport: Transport) -> Summary:
+    return clusters.summarize(ask(transport, "config").stdout, "cluster.conf")
+
+
+def web_addresses(site: Site) -> list[str]:
+    return [node.address for node in clusters.described(site.summary, site.transport.cluster.folder).nodes if node.role == "web"]
+
+
+def digesting(blocks: Iterable[bytes], digest: "hashlib._Hash") -> Iterator[bytes]:
+    """Without the time of the dump."""
+    tail = b""
+    for block in blocks:
+        digest.update((tail := tail + block)[:-100])
+        tail = tail[-100:]
+        yield block
+    digest.update(DUMP_TIME.sub(b"", tail))
+
+
+class Move:
+    def __init__(self, source: Site, target: Transport, command: Command, report: Report, token: str) -> None:
+        self.source, self.target, self.command, self.report, self.token = source, target, command, report, token
+        self.path = source.transport.cluster.folder / "moves" / f"{source.name}@{report.to}.json"
+        self.record = Record()
+        with contextlib.suppress(FileNotFoundError, ValueError):
+            self.record = Record(**json.loads(self.path.read_bytes()))
+
+    def step(self, text: str) -> None:
+        with contextlib.suppress(OSError):  # a closed terminal must not prevent the next step
+            say(f"{self.source.host}: {text}")
+
+    def save(self) -> None:
+        clusters.replace(self.path, json.dumps(vars(self.record)))
+
+    def tell_source(self, step: str, *values: str) -> None:
+        ask(self.source.transport, "handover", step, self.source.name, self.token, *values)
+
+    def php_nodes(self) -> list[Node]:
+        """By the cluster file, because a colleague may have added one."""
+        return [self.source.transport.cluster.node(node["name"]) for node in self.source.summary["nodes"] if node["role"] == "php"]
+
+    def check_source(self) -> None:
+        site = self.source
+        if is_arriving(site) or key_of(site, "moved-to"):
+            raise ClientError(f"{site.transport.cluster.name} has only a suspended copy: the site has left it, or has not arrived yet")
+        for future, node in for_each(site.transport.cluster.vms, lambda node: site.transport.capture(node, ["help", "handover"])).items():
+            with contextlib.suppress(Unreachable):
+                if future.result().returncode != 0:
+                    raise ClientError(f"{node.name} has an older release: run `cluster upgrade` first")
+        for node in self.php_nodes():
+            site.transport.connect(node)
+        trial = cluster_file.without(site.section, ["moved-from"]) + f"moved-from = {self.token} 192.0.2.1\n"
+        clusters.summarize(site.summary["text"].replace(site.section, trial), site.transport.cluster.name)
+
+    def check_target(self, summary: Summary) -> None:
+        site, name = self.source, self.report.to
+        listed = json.loads(ask(self.target, "site", "list", "--json").stdout)
+        if site.name in listed["removed"]:
+            raise ClientError(f"{name} still has the data of a removed site {site.name}: see `site purge`")
+        account = Account(site.host, f"/srv/{site.name}")
+        planned = importer.section.with_site(summary, account, {key: list(values) for key, values in site.keys.items()})
+        account.roots = dict.fromkeys(planned["sites"][-1]["names"], "/")
+        importer.section.check_names(summary, account, force=True)
+        needed = sum(importer.files.FILE_BYTES + (int(stamp.split()[1]) if stamp[0] == "f" else 0) for stamp in site.listing().values())
+        if listed["disk_bytes"] and needed > (room := listed["free_bytes"] - min(listed["disk_bytes"] // 10, 10 << 30)):
+            raise ClientError(f"its files need {needed >> 20} MiB, and the disk of {name} has room for {max(room, 0) >> 20}")
+
+    def add(self, copy: Site | None) -> None:
+        """A site that moves back takes the place of its old copy, which goes on forwarding meanwhile."""
+        site, name = self.source, self.report.to
+        if copy and is_arriving(copy):
+            if key_of(copy, "moved-from") != self.record.key:
+                raise ClientError(f"another move is writing its copy in {name}. Repeat the command there, or remove and purge that copy")
+            return
+        if copy and not has_left(copy, site):
+            raise ClientError(f"{name} has another site {site.host}")
+        self.step(f"adding it to {name}")
+        self.record = Record(copy and key_of(copy, "moved-from") or secrets.token_hex(16))
+        keys = {"moving": "in", "moved-from": " ".join([self.record.key, *web_addresses(site)])}
+        if not copy:
+            self.check_target(summary := summary_of(self.target))
+            keys = dict.fromkeys((word.partition("=")[0] for word in summary["new_site"]), "") | keys
+            keys |= {"suspended": "yes", "database": "yes" if site.has_database else "no"}
+            keys |= {"short-name": short for short in site.keys.get("short-name", [])}
+        self.save()
+        ask(self.target, "site", "set" if copy else "add", site.host, *(f"{key}={value}" for key, value in keys.items()), "--yes")
+
+    def copy_keys(self) -> None:
+        lines = importer.section.lines_of(self.source.keys | {"suspended": ["yes"]}).removesuffix("\n")
+
+        def edited(section: str) -> str:
+            head, *rest = section.rstrip().split("\n")
+            kept = [line for line in rest if cluster_file.pair(line)[0] in OF_CLUSTER]
+            return "\n".join([head, *kept, lines, "", *(line for line in rest if line.startswith("#:")), ""])
+
+        node = routing.choose(self.target, Command(["apply"]))
+        parts = cluster_file.sections(self.target.call(node, ["config"]))
+        text = "".join(edited(part) if importer.section.is_section_of(part, self.source.host) else part for part in parts)
+        self.target.call(node, ["apply", "-", "--yes"], text.encode())
+
+    def accept_losses(self, lines: list[str]) -> None:
+        self.report.not_moved = lines
+        if lines and not self.command.has("--force"):
+            raise ClientError("\n".join(["--force moves it without:", *lines]))
+
+    def prepare(self) -> mirror.Mirror:
+        site = self.source
+        facts, certificate = site.facts()
+        self.copy_keys()
+        access = importer.exported.ask_access(self.target, site.name) if site.has_database else {}
+        if certificate:
+            importer.exported.put_certificate(self.target, site.name, certificate, facts.certificate)
+        files = mirror.Mirror(site, Site(self.target, site.name), (facts.database, access), self.record.copied, self.save)
+        self.step("copying the files")
+        for _ in range(0 if key_of(site, "moving") else PASSES):
+            if files.run_pass(is_live=True)[1] < FEW_PATHS:
+                break
+        self.accept_losses(files.left_out)
+        return files
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        ended = threading.Event()
+
+        def extend() -> None:
+            while not ended.wait(EXTEND_S):
+                with contextlib.suppress(ClientError):  # `leave` finds out whether the pause has lasted
+                    self.tell_source("extend", str(PAUSE_S))
+
+        self.tell_source("pause", str(PAUSE_S))
+        threading.Thread(target=extend, daemon=True).start()
+        try:
+            yield
+        finally:
+            ended.set()
+
+    def flush(self) -> None:
+        """A php node that does not respond may still serve the site."""
+        site = self.source
+        for future, node in for_each(self.php_nodes(), lambda node: site.transport.capture(
+                node, ["handover", "flush", site.name, self.token], FLUSH_S)).items():
+            if (done := future.result()).returncode != 0:
+                raise ClientError(f"{node.name}: {done.stderr.strip().removeprefix('supervisor: ')}")
+
+    def copy_databases(self, names: list[str]) -> tuple[dict[str, bytes], list[str]]:
+        """Returns the digests of the dumps, and what was left out. A view may need a later database, so one that has lost a view is loaded again."""
+        digests, left_out = {}, dict.fromkeys(names, [""])
+        for name in (name for name in names * 2 if left_out[name]):
+            digest = hashlib.sha256()
+            left_out[name] = importer.exported.load(self.target, self.source.name, name, digesting(self.source.dump(name), digest), trial=False)
+            digests[name] = digest.digest()
+        return digests, [line for lines in left_out.values() for line in lines]
+
+    def digest_of(self, name: str) -> bytes:
+        for _ in digesting(self.source.dump(name), digest := hashlib.sha256()):
+            pass
+        return digest.digest()
+
+    def copy_rest(self, files: mirror.Mirror) -> None:
+        """A data node may still be sending a message, or killing a database session."""
+        for _ in range(PASSES):
+            self.step("copying the changed files")
+            stamps, _ = files.run_pass(is_live=False)
+            self.step("copying the databases")
+            digests, left_out = self.copy_databases(databases_of(self.source.keys, files.access[0]))
+            self.accept_losses(files.left_out + left_out)
+            self.step("verifying")
+            if all(self.digest_of(name) == digest for name, digest in digests.items()) and mirror.listing(self.source) == stamps:
+                return
+        raise ClientError("its files or databases keep changing during the pause")
+
+    def check_both(self) -> Site:
+        """Returns the copy, which is ready to start. A site that was suspended before the move stays so."""
+        site, now, copy = self.source, Site(self.source.transport, self.source.name), Site(self.target, self.source.name)
+        if now.keys != site.keys | {"suspended": ["yes"]} or now.host != site.host or now.summary["nodes"] != site.summary["nodes"]:
+            raise ClientError("its keys or the nodes have changed during the move: repeat the command")
+        if not is_arriving(copy) or key_of(copy, "moved-from") != self.record.key:
+            raise ClientError(f"its copy in {self.report.to} was replaced during the move")
+        if (wanted := "in-suspended" if words_of(now, "moving")[2:] == ["0"] else "in") != key_of(copy, "moving"):
+            ask(self.target, "site", "set", site.name, f"moving={wanted}", "--yes")
+        return copy
+
+    def hand_over(self, copy: Site) -> None:
+        """Only the source's own success of `leave` allows the start, also when the command is repeated."""
+        key = f"key={key_of(copy, 'moved-from')}"  # the nodes log nothing that follows a =
+        via = self.command.value("--via")
+        self.tell_source("leave", key, *([via] if via else words_of(self.source, "moved-to")[1:] or web_addresses(copy)))
+        self.step(f"starting it on {self.report.to}")
+        ask(self.target, "handover", "start", copy.name, key)
+        self.report.state = "moved"
+        self.path.unlink(missing_ok=True)
+
+    def recover(self) -> None:
+        """Ends a pause in one of the clusters. After `cancel`, no `leave` that is still on its way can succeed."""
+        try:
+            self.tell_source("cancel")
+            now = Site(self.source.transport, self.source.name)
+            if key_of(now, "moved-to") and has_left(now, copy := Site(self.target, now.name)):
+                self.hand_over(copy)
+            elif not key_of(now, "moving"):
+                self.report.state = "not-moved"
+        except ClientError as error:
+            self.step(str(error))
+
+    def run(self, guard: IO[str]) -> None:
+        copy = find(self.target, self.source.host)
+        if copy and has_left(self.source, copy):
+            self.report.state = "unfinished" if is_arriving(copy) else "moved"
+            self.hand_over(copy)
+            return
+        self.check_source()
+        self.add(copy)
+        files = self.prepare()
+        self.step("pausing")
+        begun, self.report.state = time.monotonic(), "unfinished"
+        print(self.source.name, self.token, file=guard, flush=True)
+        try:
+            with self.paused():
+                self.step("waiting for its last writes")
+                self.flush()
+                self.copy_rest(files)
+                copy = self.check_both()
+                self.step("handing it over")
+                self.hand_over(copy)
+        except FAILURES:
+            self.recover()
+            print(file=guard, flush=True)
+            if self.report.state != "moved":
+                raise
+        print(file=guard, flush=True)
+        self.report.pause_seconds = round(time.monotonic() - begun, 1)
+
+
+def end_pause(source: Cluster, target: Cluster, command: Command, name: str, token: str) -> None:
+    report = Report(name, target.name, "unfinished")
+    with contextlib.closing(Transport(source)) as old, contextlib.closing(Transport(target)) as new:
+        try:
+            Move(Site(old, name), new, command, report, token).recover()
+        except ClientError as error:
+            say(f"{name}: {error}")
+    say(text_of(report, source.name))
+
+
+@contextlib.contextmanager
+def guarded(source: Cluster, target: Cluster, command: Command) -> Iterator[IO[str]]:
+    """Yields a pipe to a child, which survives a kill of this process. If the last line is `SITE TOKEN`, the child ends that pause.
+
+    It forks, so no thread may have been started.
+    """
+    reader, writer = os.pipe()
+    if (child := os.fork()) == 0:
+        try:
+            os.setsid()
+            os.close(writer)
+            with open(reader) as pipe:
+                if words := ["", *pipe][-1].split():
+                    end_pause(source, target, command, *words)
+        finally:
+            os._exit(0)
+    os.close(reader)
+    try:
+        with open(writer, "w") as pipe:
+            yield pipe
+    finally:
+        os.waitpid(child, 0)
+
+
+@contextlib.contextmanager
+def locked(source: Cluster) -> Iterator[None]:
+    """The child of guarded() keeps the lock until it ends."""
+    (folder := source.folder / "moves").mkdir(0o700, exist_ok=True)
+    with (folder / "lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            say(f"waiting for another `site move` from {source.name}")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def move(source: Transport, target: Transport, command: Command, report: Report, guard: IO[str]) -> None:
+    try:
+        site = Site(source, report.site)
+    except NoSite:
+        if not (moved := find(target, report.site)) or not key_of(moved, "moved-from") or is_arriving(moved):
+            raise
+        report.state = "moved"
+        return
+    Move(site, target, command, report, secrets.token_hex(16)).run(guard)
+
+
+def text_of(report: Report, source: str) -> str:
+    pause = f", after a pause of {report.pause_seconds} s" * (report.pause_seconds is not None)
+    return {"moved": "".join([f"{report.site} is on {report.to}{pause}: change its DNS records",
+                              *(f"\n  not moved: {line}" for line in report.not_moved)]),
+            "not-moved": f"{report.site} has not moved from {source}",
+            "unfinished": f"{report.site} may be offline: repeat the command"}[report.state]
+
+
+def run(transport: Transport, command: Command) -> int:
+    command.allow("--to", "--via", "--force", "--yes")
+    to, words = command.value("--to"), command.arguments[1:]
+    if not to or not words or (cluster := clusters.load(to)).folder == transport.cluster.folder:
+        raise UsageError("expected `site move SITE… --to=CLUSTER`, with another cluster")
+    try:
+        ipaddress.IPv4Address(command.value("--via") or 0)
+    except ValueError:
+        raise UsageError(f'--via: found "{command.value("--via")}", expected an IPv4 address') from None
+    confirm(command, f"Move {' '.join(words)} to {cluster.name}? Each is paused for its last changes.")
+    reports = [Report(word, cluster.name) for word in words]
+    with locked(transport.cluster), guarded(transport.cluster, cluster, command) as guard, contextlib.closing(Transport(cluster)) as target:
+        for report in reports:
+            try:
+                move(transport, target, command, report, guard)
+            except FAILURES as error:
+                report.error = str(error)
+                say(f"{report.site}: {error}")
+            if not command.has("--json"):
+                print(printable(text_of(report, transport.cluster.name)), flush=True)
+    if command.has("--json"):
+        print(json.dumps([dataclasses.asdict(report) for report in reports]))
+    return 0 if all(report.state == "moved" and not report.error for report in reports) else 1
