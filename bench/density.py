@@ -77,6 +77,10 @@ class Cluster(full.Cluster):
     def memory(self) -> Memory:
         return {name: one_server.used_mib(self.read(name, "/proc/meminfo")) for name in ("data1", "data2", "web1", *PHP)}
 
+    def all_sleep(self) -> bool:
+        time.sleep(5)
+        return all(self.service(node, "wake")["why"].startswith("awake: 0") for node in PHP)
+
     def sites_on(self, node: str) -> list[str]:
         mounts = self.mounts(node)
         return [site for site in self.sites if f"/srv/{site}" in mounts]
@@ -112,7 +116,8 @@ def for_each_site(before: Memory, after: Memory, count: int) -> list[str]:
     """MiB on all machines, and on those that run PHP."""
     added = {name: mib - before[name] for name, mib in after.items()}
     full.say(f"MiB before: {before}; added: {added}")
-    return [f"{sum(mib for name, mib in added.items() if name.startswith(kinds)) / count:.1f}" for kinds in ("", ("php", "server"))]
+    with_php = [mib for name, mib in added.items() if name.startswith(("php", "server"))]
+    return [f"{total / count:.1f}" for total in (sum(added.values()), sum(with_php))]
 
 
 def measure_cluster(cluster: Cluster, memory: Rows, pages: Rows) -> None:
@@ -125,7 +130,7 @@ def measure_cluster(cluster: Cluster, memory: Rows, pages: Rows) -> None:
     memory["after five idle minutes"] = for_each_site(before, cluster.memory(), count)
     pages["after five idle minutes"] = next_pages(cluster, sites, PHP)
     cluster.sleep_after("1s")
-    nodes.wait_for("their sleep", lambda: time.sleep(5) or all(cluster.service(node, "wake")["why"].startswith("awake: 0") for node in PHP), PATIENCE_S)
+    nodes.wait_for("their sleep", cluster.all_sleep, PATIENCE_S)
     cluster.sleep_after("6h")
     assert sum(len(cluster.sites_on(node)) for node in PHP) >= count, "none rests"
     memory["asleep"] = for_each_site(before, cluster.memory(), count)

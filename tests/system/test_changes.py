@@ -63,7 +63,8 @@ def shares(tmp_path_factory):
     where = tmp_path_factory.mktemp("changes")
     shares = where / "data"
     shares.mkdir()
-    if subprocess.run(f"mkfs.ext4 -q -N 60000 -O ^has_journal {where}/disk 300M && mount -o loop {where}/disk {shares}", shell=True, check=False).returncode:
+    on_disk = f"mkfs.ext4 -q -N 60000 -O ^has_journal {where}/disk 300M && mount -o loop {where}/disk {shares}"
+    if subprocess.run(on_disk, shell=True, check=False).returncode:
         subprocess.run(["mount", "-t", "tmpfs", "none", shares], check=True)
     (where / "disk").unlink(missing_ok=True)
     for name in ("a.example/pages", "b.example", ".beside"):
