@@ -78,8 +78,9 @@ static void observe_service(const struct view_service *old, const struct view_se
 {
 	/* In the other states, `why` is about what comes next. */
 	const bool explained = strcmp(now->state, "backoff") == 0 || view_has_failed(now);
+	const bool is_done = strcmp(now->state, "ended") == 0; /* without an error */
 
-	if (now->failures > 0 && old->failures == 0)
+	if (now->failures > 0 && old->failures == 0 && !is_done)
 		event_record(EVENT_SERVICE, now->since_ms, "%s has ended%s%s", now->name,
 			     explained ? ": " : ", and is restarted", explained ? now->why : "");
 	record_kinds(old, now, true);
