@@ -54,6 +54,7 @@
 #include "services/web/page-cache/feature.h"
 
 /* `supervisor help` lists their verbs and keys in this order. */
+/* clang-format off */
 const struct feature *const features[] = {
 	&node_feature,
 	&names_feature,
@@ -110,3 +111,4 @@ const struct feature *const features[] = {
 	&outgoing_feature,
 	NULL,
 };
+/* clang-format on */

@@ -201,6 +201,7 @@ def resting_sites(count: int, domain: str) -> str:
                    for i in range(count))
 
 
+@pytest.mark.timed  # the old host must respond within 5 s
 def test_a_site_gets_its_certificate_after_its_dns_change_while_300_wait(tmp_path: Path) -> None:
     """Each name that had not moved once cost an order, and a site that had moved waited for days."""
     with hosting(tmp_path, resting_sites(302, "example")) as world:

@@ -37,7 +37,8 @@ def test_the_page_lists_every_header():
 @pytest.mark.parametrize("host", ["a.example", "b.example"])
 @pytest.mark.parametrize("method", ["GET", "POST"])
 def test_a_clients_headers_change_nothing(node, host, method):
-    server = node.tell("/", host=host, method=method, **(dict.fromkeys(LISTED, "1") | FORGED))["server"]
+    assert node.ask("/", host, **{"Site-Forwarded": f"{'0' * 32} 192.0.2.1 https"}).status == 503
+    server = node.tell("/", host=host, method=method, **(dict.fromkeys(LISTED - {"Site-Forwarded"}, "1") | FORGED))["server"]
     assert (server["DOCUMENT_ROOT"], server["REMOTE_ADDR"], server["REQUEST_SCHEME"]) == (f"/srv/{host}", "127.0.0.1", "http")
     assert not {"PAGE_CACHE_FETCH", "PAGE_CACHE_PASS", "PAGE_CACHE_OUTDATED"} & set(server)
 

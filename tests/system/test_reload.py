@@ -229,9 +229,9 @@ def test_there_is_room_for_so_many_and_no_more(namespace):
 
         many(0, 300)
         assert len(reload(s)[0]) == 300
-        many(300, 4100)
+        many(300, 4612)
         answer = s.ctl("reload")
-        assert answer.returncode == 1 and "found more than 4096, those that have to stop first included" in answer.stderr
+        assert answer.returncode == 1 and "found more than 4608, those that have to stop first included" in answer.stderr
         assert len(states(s)) == 301
         many(250, 461)
         changes, kept = reload(s, "--no-wait")
