@@ -21,9 +21,9 @@ umask = 077
 """
 
 # Tenths. Those above 23 mount something, but for virtual machines, wake, and the agent, the host's hand in the machine.
-MOST = {"log": 10, "gossip": 10, "address": 21, "backends": 21, "dlm": 21, "drbd": 22, "fence": 22, "hear-changes": 23, "dlm-cluster": 24, "ocfs2-check": 22,
+MOST = {"log": 10, "gossip": 10, "address": 21, "backends": 21, "dlm": 21, "drbd": 22, "fence": 22, "hear-changes": 23, "dlm-cluster": 24,
         "nfs-clients": 31, "ocfs2": 28, "nfsd": 36, "cachefiles": 34, "netns": 38, "share": 40, "share-root": 40, "wake": 28, "swap": 22,
-        "https-store": 40, "ssh-store": 40, "agent": 44,
+        "ocfs2-check": 22, "https-store": 40, "ssh-store": 40, "agent": 44,
         "vm": 25, "spare-web": 25, "backup": 36}  # backup confines its programs further
 
 
