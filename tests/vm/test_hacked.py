@@ -48,7 +48,7 @@ def test_the_commands_of_the_page_clean_a_hacked_site(tmp_path: pathlib.Path) ->
 
         def php(code: str) -> str:
             return str(hosting.do("run", SITE, "--", "php", "-r", code).stdout)
-        php("file_put_contents('archive', str_repeat('x', 3 << 19));")
+        php("file_put_contents('archive', str_repeat('x', 2 << 20));")  # the NFS client rounds up to whole MiB
         assert php("echo disk_total_space('.') >> 20, ' ', disk_free_space('.') >> 20;") == f"{QUOTA_MIB} {QUOTA_MIB - 2}"
         (tmp_path / "more").mkdir()
         (tmp_path / "more/lock.php").write_text("<?php echo (int)chmod(__DIR__, 0);")
