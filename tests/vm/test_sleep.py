@@ -107,7 +107,7 @@ def test_a_restart_and_a_suspension_leave_nothing_in_the_swap(cluster_with_site)
 
 def test_a_site_that_would_take_too_much_of_the_swap_rests(cluster_with_site):
     cluster = cluster_with_site
-    cluster.apply(cluster.cluster_file() + SECTION.replace("96M", "170M"))
+    cluster.apply(cluster.cluster_file() + SECTION.replace("96M", "600M"))  # its /tmp has a quarter
     wait_for("the page", lambda: page(cluster, "hoard.php") == {})
     wait_gone(cluster)
 
