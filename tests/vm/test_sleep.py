@@ -134,4 +134,4 @@ def test_without_the_swap_a_site_rests_and_then_fetches_the_files_of_its_last_pa
     page(cluster)
     assert cluster.asked("php1", "LOOKUP", SITE) - before < PARTS / 4
     wait_asleep(cluster)
-    assert "prefetch@" not in cluster.do("php1", "events"), "its end is no failure"
+    assert "prefetch@" not in cluster.do("data1", "events"), "its end is no failure"
