@@ -15,6 +15,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from outside import whole_log
 from supervised import wait_for
 from test_https import Inside, authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, of, own_pair, trusted_authority
