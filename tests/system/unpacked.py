@@ -143,6 +143,9 @@ def mounted():
         mount(undo, "-t", "tmpfs", "tmpfs", scratch)
         for top in ("/usr", "/etc"):
             lay_over(undo, top, scratch)
+        # Tests add users. A changed file of the overlay gets a new inode once the kernel drops its name, and Landlock then denies it.
+        for name in ("/etc/passwd", "/etc/group"):
+            undo.enter_context(open(name, "rb"))
         # Without the settings of a PHP that the host has.
         mount(undo, "--bind", shutil.copytree(tree() / "etc/php", f"{scratch}/php"), "/etc/php")
         for shell in LOGIN_SHELLS:
