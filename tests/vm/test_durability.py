@@ -51,7 +51,8 @@ def make_parts(where, source):
     (where / "root").mkdir()
     subprocess.run(f"cpio -idm --quiet --nonmatching 'dev/*' < '{out}/initrd'", shell=True, cwd=where / "root", check=True)
     program = where / "init"
-    subprocess.run(["musl-gcc", "-static", "-O1", "-I", TOP, "-isystem", headers(where), "-o", program, TOP / "tests/vm" / source], check=True)
+    subprocess.run(["musl-gcc", "-static", "-O1", "-ffunction-sections", "-Wl,--gc-sections", "-I", TOP, "-isystem", headers(where),
+                    "-o", program, TOP / "tests/vm" / source], check=True)
     return where, unpacked_kernel(str(out / "vmlinuz"), str(where)), program
 
 
