@@ -109,6 +109,8 @@ static void test_a_share_is_there_before_its_seed(void **state)
 	assert_int_equal(seed_make_share(data, &share, &me), 0);
 	assert_int_equal(mode_of("data/a.example"), 0750);
 	assert_false(exists("data/a.example/index.php"));
+	/* It was made later, and not at all if the copy of the seed had taken the lock. */
+	assert_int_equal(mode_of("data/a.example/.sessions"), 0700);
 	assert_true(seed_is_due(data, share.name));
 	/* What lies beside the shares is closed to all. */
 	assert_int_equal(mode_of("data/.filling"), 0700);

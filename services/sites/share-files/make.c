@@ -29,7 +29,7 @@ void make_wait_turn(const struct worker_context *context, size_t left)
 }
 
 /*
- * Where PHP keeps the site's sessions (php-cgi@). The directory gets its owner out of the site's
+ * Where PHP keeps the site's sessions (php-cgi@), if the site has removed it. The directory gets its owner out of the site's
  * reach: inside, the site could swap it for something of root's before the chown.
  */
 static int make_sessions(int root_fd, const struct cluster_share *share,

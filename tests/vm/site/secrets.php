@@ -11,7 +11,7 @@ if (isset($_GET['keep'])) {
 	touch(__DIR__ . '/config.inc', time() - 60); // opcache leaves out new files
 	include __DIR__ . '/config.inc';
 	file_put_contents('/tmp/upload', SECRET);
-	file_put_contents(__DIR__ . '/.sessions/sess_kept', 'user|' . serialize(SECRET));
+	file_put_contents(__DIR__ . '/.sessions/sess_kept', 'user|' . serialize(SECRET)) or exit(json_encode(error_get_last()));
 	function_exists('apcu_store') && apcu_store('config', SECRET);
 	exit(json_encode(['pid' => posix_getppid(), 'apcu' => function_exists('apcu_store')]));
 }
