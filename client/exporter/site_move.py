@@ -42,6 +42,7 @@ from installation import cluster_file
 
 PAUSE_S, EXTEND_S = 120, 30  # the source resumes the site if this client does not extend the pause
 FLUSH_S = 300
+PROBE_S = 120  # the target's web nodes may not have its new settings yet
 PASSES, FEW_PATHS = 3, 50
 FAILURES = (ClientError, tarfile.ReadError, OSError)
 DUMP_TIME = re.compile(rb"\n-- Dump completed on [-\d :]+\n\Z")
@@ -75,14 +76,9 @@ def is_arriving(site: Site) -> bool:
     return key_of(site, "moving").startswith("in")
 
 
-def forwards_to(site: Site, other: Site) -> bool:
-    return key_of(site, "moved-to") == key_of(other, "moved-from") != ""
-
-
 def has_left(site: Site, other: Site) -> bool:
-    """For the cluster of `other`. A site that moves back keeps its key, which a third cluster may have too."""
-    returns = is_arriving(other) and key_of(other, "moved-to")
-    return forwards_to(site, other) and not is_arriving(site) and (not returns or forwards_to(other, site))
+    """For the cluster of `other`. A site that moves back forwards until it has arrived."""
+    return key_of(site, "moved-to") == key_of(other, "moved-from") != "" and not is_arriving(site)
 
 
 def find(transport: Transport, word: str) -> Site | None:
@@ -127,9 +123,9 @@ class Move:
     def tell_source(self, step: str, *values: str) -> None:
         ask(self.source.transport, "handover", step, self.source.name, self.token, *values)
 
-    def php_nodes(self) -> list[Node]:
+    def nodes(self, role: str) -> list[Node]:
         """By the cluster file, because a colleague may have added one."""
-        return [self.source.transport.cluster.node(node["name"]) for node in self.source.summary["nodes"] if node["role"] == "php"]
+        return [self.source.transport.cluster.node(node["name"]) for node in self.source.summary["nodes"] if node["role"] == role]
 
     def check_source(self) -> None:
         site = self.source
@@ -139,7 +135,7 @@ class Move:
             with contextlib.suppress(Unreachable):
                 if future.result().returncode != 0:
                     raise ClientError(f"{node.name} has an older release: run `cluster upgrade` first")
-        for node in self.php_nodes():
+        for node in self.nodes("php"):
             site.transport.connect(node)
         trial = cluster_file.without(site.section, ["moved-from"]) + f"moved-from = {self.token} 192.0.2.1\n"
         clusters.summarize(site.summary["text"].replace(site.section, trial), site.transport.cluster.name)
@@ -166,8 +162,11 @@ class Move:
             return
         if copy and not has_left(copy, site):
             raise ClientError(f"{name} has another site {site.host}")
+        if copy and (sources := words_of(copy, "moved-from")[1:]) and not {*sources} & {*web_addresses(site)}:
+            raise ClientError(f"a third cluster may still forward its requests to {name}. When that has ended, run "
+                              f"`supervisor -H {name} site set {site.host} moved-from=`")
         self.step(f"adding it to {name}")
-        self.record = Record(copy and key_of(copy, "moved-from") or secrets.token_hex(16))
+        self.record = Record(secrets.token_hex(16))
         keys = {"moving": "in", "moved-from": " ".join([self.record.key, *web_addresses(site)])}
         if not copy:
             self.check_target(summary := summary_of(self.target))
@@ -176,6 +175,25 @@ class Move:
             keys |= {"short-name": short for short in site.keys.get("short-name", [])}
         self.save()
         ask(self.target, "site", "set" if copy else "add", site.host, *(f"{key}={value}" for key, value in keys.items()), "--yes")
+
+    def way_to(self, copy: Site) -> list[str]:
+        via = self.command.value("--via")
+        return [via] if via else words_of(self.source, "moved-to")[1:] or web_addresses(copy)
+
+    def probe(self, copy: Site) -> None:
+        """Each web node that is up must find the target, as its nginx will."""
+        self.step("testing the forwarding")
+        words = ["handover", "probe", copy.name, f"key={key_of(copy, 'moved-from')}", str(PROBE_S), *self.way_to(copy)]
+        results = {}
+        for future, node in for_each(self.nodes("web"), lambda node: self.source.transport.capture(node, words, PROBE_S + FLUSH_S)).items():
+            with contextlib.suppress(Unreachable):
+                results[node.name] = future.result()
+        if not results:
+            raise ClientError(f"no web node of {self.source.transport.cluster.name} responds")
+        for name, done in results.items():
+            if done.returncode != 0:
+                reasons = "; ".join(line.removeprefix("supervisor: ") for line in done.stderr.splitlines())
+                raise ClientError(f"{name} cannot forward requests to {self.report.to} ({reasons}). Name another address with --via")
 
     def copy_keys(self) -> None:
         lines = importer.section.lines_of(self.source.keys | {"suspended": ["yes"]}).removesuffix("\n")
@@ -229,7 +247,7 @@ class Move:
     def flush(self) -> None:
         """A php node that does not respond may still serve the site."""
         site = self.source
-        for future, node in for_each(self.php_nodes(), lambda node: site.transport.capture(
+        for future, node in for_each(self.nodes("php"), lambda node: site.transport.capture(
                 node, ["handover", "flush", site.name, self.token], FLUSH_S)).items():
             if (done := future.result()).returncode != 0:
                 raise ClientError(f"{node.name}: {done.stderr.strip().removeprefix('supervisor: ')}")
@@ -275,8 +293,7 @@ class Move:
     def hand_over(self, copy: Site) -> None:
         """Only the source's own success of `leave` allows the start, also when the command is repeated."""
         key = f"key={key_of(copy, 'moved-from')}"  # the nodes log nothing that follows a =
-        via = self.command.value("--via")
-        self.tell_source("leave", key, *([via] if via else words_of(self.source, "moved-to")[1:] or web_addresses(copy)))
+        self.tell_source("leave", key, *self.way_to(copy))
         self.step(f"starting it on {self.report.to}")
         ask(self.target, "handover", "start", copy.name, key)
         self.report.state = "moved"
@@ -298,10 +315,13 @@ class Move:
         copy = find(self.target, self.source.host)
         if copy and has_left(self.source, copy):
             self.report.state = "unfinished" if is_arriving(copy) else "moved"
+            if not is_arriving(copy):
+                self.probe(copy)
             self.hand_over(copy)
             return
         self.check_source()
         self.add(copy)
+        self.probe(Site(self.target, self.source.name))
         files = self.prepare()
         self.step("pausing")
         begun, self.report.state = time.monotonic(), "unfinished"

@@ -79,7 +79,7 @@ def test_a_move_needs_nginx_and_files_that_know_it(tmp_path, keys):
     assert "expected front-proxy = yes" in check(tmp_path, {}, keys)
     own = {f"nginx/{name}": source_of(f"nginx/{name}").read_text() for name in ("nginx.conf.in", "sites.conf.in", "nginx.service")}
     assert check(tmp_path, own, keys, top) == ""
-    for name, text in {"nginx.conf.in": "$is_forwarder", "sites.conf.in": "%{share.moved-to}", "nginx.service": " 443"}.items():
+    for name, text in {"nginx.conf.in": "$is_forwarder", "sites.conf.in": "%{share.moved-name}", "nginx.service": "live-template = targets"}.items():
         errors = check(tmp_path, own | {f"nginx/{name}": own[f"nginx/{name}"].replace(text, "")}, keys, top)
         assert f"{name}: found no" in errors and "for the key mov" in errors
 

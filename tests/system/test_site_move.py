@@ -8,6 +8,7 @@ import json
 import os
 import re
 import socket
+import ssl
 import subprocess
 import threading
 
@@ -198,6 +199,44 @@ def test_only_the_key_of_that_site_names_a_client(pair, shop):
     assert seen(one, "example.org") == 404, "another site's request was forwarded"
 
 
+@contextlib.contextmanager
+def impostor(home):
+    """A server at port 443 with the site's own certificate. Yields what each of its clients has sent."""
+    context, received = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    context.load_cert_chain(home / "own.pem")
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while client := server.accept()[0]:
+                received.append(b"")
+                with contextlib.suppress(OSError), context.wrap_socket(client, server_side=True) as secure:
+                    received[-1] = secure.recv(4096)
+
+    with socket.create_server((OUTSIDE, 443)) as server:
+        (thread := threading.Thread(target=serve)).start()
+        try:
+            yield received
+        finally:
+            server.shutdown(socket.SHUT_RDWR)
+            thread.join()
+
+
+def test_an_impostor_gets_neither_a_request_nor_the_key(pair, shop):
+    one, two = pair
+    way = value(one, SHOP, "moved-to")
+    with impostor(one.home) as received:
+        with moving(one, two, SHOP, "none", "", f"move.PROBE_S = 1; sys.argv.append('--via={OUTSIDE}')") as client:
+            [report] = json.loads(client.communicate(timeout=600)[0])
+        assert client.returncode == 1 and f"{OUTSIDE}, port 443: it has another certificate" in report["error"]
+        assert value(one, SHOP, "moved-to") == way
+        probes = len(received)
+        one.do("data1", "site", "set", SHOP, f"moved-to={way.split()[0]} {OUTSIDE}", "--yes")
+        wait_for("nginx tries it", lambda: seen(one) == 503 and len(received) > probes, 120)
+    assert not any(received)
+    one.do("data1", "site", "set", SHOP, f"moved-to={way}", "--yes")
+    wait_for("the forwarded page", lambda: seen(one) != 503, 120)
+
+
 def test_both_clusters_pass_their_challenges(pair, shop):
     for cluster in pair:
         (folder := cluster.data / ".certificates/challenge").mkdir(exist_ok=True)
@@ -222,6 +261,8 @@ def test_a_site_that_has_run_since_the_pause_began_is_not_handed_over(pair):
     site = "late.example"
     one.do("data1", "site", "add", site, "quota=", "rewrite=", "workers=1", "--yes")
     one.put(site, {"page.txt": "text"})
+    with moving(one, two, site, "pausing", "exit(3)", f"move.PROBE_S = 1; sys.argv.append('--via={two.address('data1')}')") as client:
+        assert "port 443: no connection" in client.communicate(timeout=600)[0] and client.returncode == 1
     with moving(one, two, site, "handing", WAIT, "move.EXTEND_S = 2") as client:
         assert client.stdout.readline() == "waits\n"
         first = value(one, site, "moving")
@@ -284,8 +325,8 @@ def test_wordpress_moves_there_and_back_and_loses_no_post(pair):
         interrupt(one, two, "handing", f"{SHORTEN}; {KILL}", NO_CHILD)
         author.writes(one, one)
         interrupt(one, two, "starting", KILL, NO_CHILD)
-        assert move(one, two, SITE)[0]["state"] == "moved"
         author.writes(one, two)
+        assert move(one, two, SITE)[0]["state"] == "moved"
 
         interrupt(two, one, "handing", "os.killpg(0, 15)", code=128 + 15)
         assert not value(two, SITE, "suspended")

@@ -1,11 +1,9 @@
 """Two clusters of processes on one network, `one` and `two`, with one operator."""
 
 import contextlib
-import re
 
 from lease_cluster import Network
 from process_cluster import NODES, ProcessCluster
-from supervised import shipped_service
 from test_tutorial import Installed
 
 
@@ -14,10 +12,6 @@ class One(Installed):
 
     def cluster_file(self):
         return super().cluster_file().replace("cluster = hosting", f"cluster = {self.name}")
-
-    def services(self, node):
-        more = {"quarantine": re.sub(r"(?m)^(devices|wants) .*", "", shipped_service("quarantine"))} if node.role == "data" else {}
-        return super().services(node) | more
 
     def connect(self):
         (self.home / "host-keys").write_text("".join(self.do(name, "host-key").stdout for name in NODES))

@@ -7,9 +7,11 @@
 #include <unistd.h>
 
 #include "services/operation/move/feature.h"
+#include "services/operation/move/identity.h"
 #include "services/operation/settings/cmd_apply.h"
 #include "services/operation/site/site_edit.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 #include "src/base/subprocess.h"
 #include "src/cli/answer.h"
 #include "src/cli/verbs.h"
@@ -21,6 +23,7 @@
 #define PAUSE_MAX_S 86400
 #define STOP_MS	    120000
 #define LOOK_MS	    100
+#define PROBE_S	    10
 #define SECRET	    "key=" /* the log and the events omit what follows a = */
 
 enum { STEP, NAME, TOKEN, VALUES }; /* the arguments */
@@ -57,11 +60,6 @@ static bool has_token(const struct cluster_share *site, const char *token)
 static bool is_paused(const struct cluster_share *site, const char *token)
 {
 	return site->suspended == SITE_SUSPENDED && has_token(site, token);
-}
-
-static bool is_overdue(const struct cluster_share *site)
-{
-	return move_site(site)->deadline > 0 && move_site(site)->deadline < time(NULL);
 }
 
 /* VALUE: its seconds. It replaces the pause of an earlier attempt. */
@@ -101,7 +99,7 @@ static const char *cancel(const struct edit *edit)
 
 static const char *expire(const struct edit *edit)
 {
-	return is_overdue(edit->site) ? cancel(edit) : edit->text;
+	return move_is_overdue(edit->site) ? cancel(edit) : edit->text;
 }
 
 /* VALUES: those of `moved-to`. A repetition may change the addresses. */
@@ -147,6 +145,7 @@ static const struct step {
 	{"leave", leave, 2, CLIENT_ARGUMENTS_MAX},
 	{"start", start, 0, 0},
 	{"flush", NULL, 0, 0},
+	{"probe", NULL, 2, CLIENT_ARGUMENTS_MAX},
 };
 
 static const struct step *find_step(const struct client_options *options)
@@ -225,6 +224,50 @@ static int flush(const struct client_options *options)
 	return EXIT_NO;
 }
 
+/*
+ * On a web node of the source. TOKEN: the key of `moved-from`. VALUES: the seconds to wait, and the
+ * target's addresses. One of them is enough, because a spare may be off.
+ */
+static int probe(const struct client_options *options)
+{
+	char why[CLIENT_ARGUMENTS_MAX][32];
+	int64_t seconds = 0;
+
+	if (!number_in(options->argument[VALUES], 1, PAUSE_MAX_S, &seconds))
+		return usage_error("handover", "expected 1 to %d seconds", PAUSE_MAX_S);
+	const uint64_t end_ms = loop_now_ms() + (uint64_t)seconds * 1000;
+	do {
+		for (int i = VALUES + 1; i < options->arguments; i++)
+			if (move_finds_peer(options->argument[i], options->argument[TOKEN],
+					    MOVE_TARGET, PROBE_S, why[i], sizeof(why[i])))
+				return EXIT_FINE;
+		sleep(1);
+	} while (loop_now_ms() < end_ms);
+	for (int i = VALUES + 1; i < options->arguments; i++)
+		log_warnx("%s, port 443: %s", options->argument[i], why[i]);
+	return EXIT_NO;
+}
+
+static int apply_step(const void *context)
+{
+	struct client_options options = *(const struct client_options *)context;
+
+	options.yes = options.brief = true;
+	options.force = find_step(&options)->edit == start;
+	const int code = apply_edit(&options, edit_site);
+	fflush(stdout);
+	return code;
+}
+
+void handover_apply(const char *step, const char *site, const char *token)
+{
+	const struct client_options options = {.run_dir = getenv("SUPERVISOR_RUN"),
+					       .arguments = VALUES,
+					       .argument = {step, site, token}};
+
+	subprocess_wait(subprocess_call(apply_step, &options));
+}
+
 int cmd_handover(int argc, char **argv)
 {
 	struct client_options options;
@@ -233,8 +276,8 @@ int cmd_handover(int argc, char **argv)
 		return EXIT_USAGE;
 	const struct step *step = find_step(&options);
 	if (!step)
-		return usage_error(argv[0], "expected pause, extend, flush, cancel, expire, leave "
-					    "or start, with its values");
+		return usage_error(argv[0], "expected probe, pause, extend, flush, cancel, expire, "
+					    "leave or start, with its values");
 	for (int i = TOKEN; i < options.arguments; i++) {
 		if (strncmp(options.argument[i], SECRET, strlen(SECRET)) == 0)
 			options.argument[i] += strlen(SECRET);
@@ -243,32 +286,7 @@ int cmd_handover(int argc, char **argv)
 					   "found \"%s\", expected letters, digits and dots",
 					   options.argument[i]);
 	}
-	options.yes = options.brief = true;
-	options.force = step->edit == start;
-	return step->edit ? apply_edit(&options, edit_site) : flush(&options);
-}
-
-static int apply_expiry(const void *context)
-{
-	const struct cluster_share *site = context;
-	const struct client_options options = {
-		.run_dir = getenv("SUPERVISOR_RUN"),
-		.yes = true,
-		.arguments = VALUES,
-		.argument = {"expire", site->name, move_site(site)->token}};
-	const int code = apply_edit(&options, edit_site);
-
-	fflush(stdout);
-	return code;
-}
-
-void move_end_pauses(const struct cluster *cluster)
-{
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		if (!is_overdue(&cluster->share[i]))
-			continue;
-		log_warnx("resuming %s: `site move` has not extended its pause",
-			  cluster->share[i].name);
-		subprocess_wait(subprocess_call(apply_expiry, &cluster->share[i]));
-	}
+	if (step->edit)
+		return apply_step(&options);
+	return strcmp(step->name, "flush") == 0 ? flush(&options) : probe(&options);
 }

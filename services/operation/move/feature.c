@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/operation/move/identity.h"
 #include "services/web/lighttpd/feature.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
@@ -150,6 +151,46 @@ static bool read_from_key(struct expansion *e)
 	return from->count == 0 || move_is_arriving(e->site) || variable_add(e, from->word[0]);
 }
 
+static bool read_forwarding(struct expansion *e)
+{
+	for (size_t i = 0; i < e->cluster->share_count; i++)
+		if (has_left(&e->cluster->share[i]))
+			return variable_add(e, "yes");
+	return true;
+}
+
+static bool read_target_name(struct expansion *e)
+{
+	return !has_left(e->site) ||
+	       variable_add(e, move_identity(move_site(e->site)->to.word[0], MOVE_TARGET).name);
+}
+
+static bool read_target_certificate(struct expansion *e)
+{
+	return !has_left(e->site) ||
+	       variable_add(e,
+			    move_identity(move_site(e->site)->to.word[0], MOVE_TARGET).certificate);
+}
+
+static const char *identity_text(struct arena *arena, const struct words *peer, enum move_side side)
+{
+	if (peer->count == 0)
+		return "";
+	const struct move_identity own = move_identity(peer->word[0], side);
+	return arena_printf(arena, "%s:%s:%s,", own.name, own.certificate, own.private_key);
+}
+
+static bool read_identities(struct expansion *e)
+{
+	const char *target = identity_text(e->arena, &move_site(e->site)->from, MOVE_TARGET);
+	const char *source = identity_text(e->arena, &move_site(e->site)->to, MOVE_SOURCE);
+
+	if (!target || !source)
+		return variable_add(e, NULL);
+	return (!*target && !*source) ||
+	       variable_add(e, arena_printf(e->arena, "%s%s", target, source));
+}
+
 /* The word itself, in the first site that has this address. */
 static const char *first_forwarder(const struct cluster *cluster, const char *address)
 {
@@ -178,6 +219,10 @@ static bool read_forwarders(struct expansion *e)
 static const struct variable variables[] = {
 	{"sites.moved", OF_CLUSTER, FORM_LIST, .read = read_left},
 	{"forwarders", OF_CLUSTER, FORM_LIST, .read = read_forwarders},
+	{"forwarding", OF_CLUSTER, FORM_LIST, .read = read_forwarding},
+	{"share.move-identities", OF_SITE, FORM_LIST, .read = read_identities},
+	{"share.moved-name", OF_SITE, FORM_LIST, .read = read_target_name},
+	{"share.moved-certificate", OF_SITE, FORM_LIST, .read = read_target_certificate},
 	{"share.moved-to", OF_SITE, FORM_LIST, .read = read_addresses},
 	{"share.moved-key", OF_SITE, FORM_LIST, .read = read_to_key},
 	{"share.moved-from", OF_SITE, FORM_LIST, .read = read_from_key},
@@ -202,14 +247,20 @@ static const struct key site_keys[] = {
 #define KEYS "moving moved-to moved-from"
 static const struct override_rule override_rules[] = {
 	{KEYS, {"nginx/nginx.conf.in:$is_forwarder"}, NULL},
-	{KEYS, {"nginx/sites.conf.in:%{share.moved-to}"}, NULL},
-	{KEYS, {"nginx/nginx.service:443 %{front.http-port}"}, NULL},
+	{KEYS, {"nginx/sites.conf.in:%{share.moved-name}"}, NULL},
+	{KEYS, {"nginx/nginx.service:targets.pem.in"}, NULL},
+	{KEYS, {"settings/settings-store.service:moves"}, NULL},
 	{0},
 };
 
 static const struct verb verbs[] = {
 	{"handover", cmd_handover, "STEP NAME TOKEN [VALUE...]", "one step of `site move`",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store", .spread = VERB_ONCE},
+	{0},
+};
+
+static const struct worker workers[] = {
+	{"moves", moves_worker},
 	{0},
 };
 
@@ -220,4 +271,5 @@ const struct feature move_feature = {
 	.override_rules = override_rules,
 	.variables = variables,
 	.verbs = verbs,
+	.workers = workers,
 };

@@ -9,11 +9,15 @@
  *    gone then.
  * 4. `handover leave` replaces the token by `moved-to`, and fails without it. So a site that has
  *    left has not run since the pause began, whatever the clocks say.
- * 5. `handover start` resumes it on the target. The client sends it only after rule 4.
+ * 5. `handover start` resumes it on the target. The client sends it only after rule 4. So does the
+ *    target's service `moves`, when a web node of the source proves that it has `moved-to`
+ *    (identity.h). The key is new for each move, so no earlier `moved-to` proves that.
  * 6. A site with `moving` or `moved-to` is always suspended.
  */
 #ifndef SUPERVISOR_SERVICES_MOVE_FEATURE_H
 #define SUPERVISOR_SERVICES_MOVE_FEATURE_H
+
+#include <time.h>
 
 #include "src/site/site.h"
 #include "src/syntax/lines.h"
@@ -40,9 +44,15 @@ static inline bool move_is_arriving(const struct cluster_share *site)
 	return move_site(site)->step == MOVE_IN || move_site(site)->step == MOVE_IN_SUSPENDED;
 }
 
-/* Ends the pauses that are past their deadline, by `apply` in a child. A failure is only logged. */
-void move_end_pauses(const struct cluster *cluster);
+static inline bool move_is_overdue(const struct cluster_share *site)
+{
+	return move_site(site)->deadline > 0 && move_site(site)->deadline < time(NULL);
+}
+
+/* A step without values, in a child. A failure is only logged. */
+void handover_apply(const char *step, const char *site, const char *token);
 
 int cmd_handover(int argc, char **argv);
+int moves_worker(int argc, char **argv);
 
 #endif

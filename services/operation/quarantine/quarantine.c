@@ -15,7 +15,6 @@
 
 #include "services/nfs/nfsd/exports.h"
 #include "services/nfs/nfsd/faults_disk.h"
-#include "services/operation/move/feature.h"
 #include "services/operation/quarantine/feature.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -161,7 +160,6 @@ int quarantine_worker(int argc, char **argv)
 		if (first)
 			worker_ready();
 		suspend_next(&q);
-		move_end_pauses(q.context.cluster);
 		worker_pause(&q.context, reload, LOOK_MS);
 	}
 }

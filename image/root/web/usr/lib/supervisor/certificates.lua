@@ -22,12 +22,23 @@ local function read_maps(text)
 	return sites
 end
 
-local sites = read_maps(read("/run/nginx-sites/sites.conf"))
+-- By name: services/operation/move/identity.h.
+local function read_identities(text)
+	local form = "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n"
+	local identities = {}
+	for name, certificate, key in (text:match("%$move_identities (%b{})") or ""):gmatch("(%x+%.invalid):([^:]+):([^,]+)") do
+		identities[name] = form:format(certificate, key)
+	end
+	return identities
+end
+
+local settings = read("/run/nginx-sites/sites.conf")
+local sites, identities = read_maps(settings), read_identities(settings)
 
 return function()
 	local host = (ssl.server_name() or ""):lower()
 	local site = sites["\\" .. host] or sites["\\*" .. (host:match("^[^.]+(%..+)$") or "")] or sites.default
-	local text = read("/run/https/" .. site .. ".pem")
+	local text = identities[host] or read("/run/https/" .. site .. ".pem")
 	local pair = parsed:get(text)
 	if not pair then
 		pair = { chain = assert(ssl.parse_pem_cert(text)), key = assert(ssl.parse_pem_priv_key(text)) }
