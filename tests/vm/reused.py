@@ -6,14 +6,18 @@ The files and tables that it has written stay.
 
 import contextlib
 import os
+import pathlib
 
 import nodes
+
+OUTSIDE = "10.77.0.250"
+HTTPS_SOCKET = pathlib.Path(nodes.BUILD, "vm-test-reused/https.socket")  # what the VMs reach at port 443 of OUTSIDE
 
 
 class Reused:
     def __init__(self):
         self.cluster = nodes.Cluster(os.path.join(nodes.BUILD, "vm-test-reused"))
-        self.cluster.environment = {**nodes.SHIPPED_TIMERS, "DEMO_HOLD": "60s"}
+        self.cluster.environment = {**nodes.SHIPPED_TIMERS, "DEMO_HOLD": "60s", "DEMO_SERVICES": f"{OUTSIDE}:443={HTTPS_SOCKET}"}
         self.settings = None  # of the running cluster, after its first start
 
     def applied(self):
