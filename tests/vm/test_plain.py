@@ -70,7 +70,8 @@ def test_a_file_is_closed_while_lighttpd_waits_for_another_sites_server(plain):
         return plain.process_status("web1", pid)[key]
 
     def copies():
-        return plain.read("web1", f"/proc/{pid}/task/{pid}/children").split()
+        """One that ends while lighttpd starts stays a zombie until a later one ends."""
+        return [copy for copy in plain.workers("web1", "lighttpd") if not plain.process_status("web1", copy)["State"].startswith("Z")]
 
     wait_for("the end of earlier reloads", lambda: not copies())
     with socket.create_connection(("127.0.0.1", plain.port)) as client:
