@@ -22,7 +22,7 @@ OUTSIDE = "10.77.0.250"  # as the machines see it
 VALID_S = 240  # a certificate; it is renewed after two thirds of that
 ORDER_S = 600  # on a busy emulated machine, each of uacme's requests takes seconds
 MEGABYTES = 12
-UPLOAD_KBIT_S = 8000
+UPLOAD_KBIT_S = 2000  # an upload must outlast a login, which may first start the services
 
 PAGES = {
     "tick.php": "<?php file_put_contents('/srv/a.example/ticks', gmdate('Y-m-d H:i') . ' ' . gethostname() . \"\\n\", FILE_APPEND | LOCK_EX);",
@@ -147,13 +147,13 @@ def upload(cluster, world, name, dies):
     answers = []
     sender = threading.Thread(target=lambda: answers.append(world.sftp(cluster, f"put {local}\n", "-l", str(UPLOAD_KBIT_S))))
     sender.start()
-    wait_for("it is under way", lambda: ".partial" in world.sftp(cluster, "ls -1a\n").stdout)
+    wait_for("it is under way", lambda: name in world.sftp(cluster, "ls -1 .partial\n").stdout)
     time.sleep(3)
     assert cluster.get(f"/{name}")[0] == 404, "half a file under its real name"
     cluster.demo("kill", dies(cluster))
     sender.join()
     if answers[0].returncode != 0:
-        wait_for("he goes on", lambda: world.sftp(cluster, f"reput {local}\n").returncode == 0)
+        wait_for("he goes on", lambda: (done := world.sftp(cluster, f"reput {local}\n")).returncode == 0 or print(done.stderr))
     status = wait_for("visitors see it", lambda: cluster.get(f"/{name}")[0] == 200)
     fetched = world.directory / f"{name}.back"
     assert status and world.sftp(cluster, f"get {name} {fetched}\n").returncode == 0
