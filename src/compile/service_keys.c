@@ -16,10 +16,11 @@ enum service_key_flag {
 	NONE = LIVE << 3,  /* `none` is an empty list */
 	NO_GROUP = LIVE << 4, /* means nothing in a group, which runs nothing */
 	DAEMON = LIVE << 5,   /* means nothing in a oneshot */
+	SUITS = LIVE << 6,    /* as LIVE, if the value suits the machine and no file says it */
 };
 
 /* What may have `optional` as its last word: its enum optional_bit, above the flags. */
-#define OPTIONAL_SHIFT (KEY_FLAGS + 6)
+#define OPTIONAL_SHIFT (KEY_FLAGS + 7)
 #define OPTIONAL(bit)  (1u << (OPTIONAL_SHIFT + (bit)))
 
 static bool out_of_memory(const struct place *place)
@@ -675,7 +676,7 @@ const struct key service_keys[] = {
 	{"slice", "none", "name of a cgroup that the service shares with other services",
 	 ONE | NO_GROUP, .at = DEF(slice.name), .service = set_slice},
 	{"slice-memory-max", "none", "memory limit for all services in the slice together",
-	 OPTIONAL(OPTIONAL_SLICE_MEMORY_MAX), KIND_SIZE, .at = DEF(slice.memory_max_bytes),
+	 OPTIONAL(OPTIONAL_SLICE_MEMORY_MAX) | SUITS, KIND_SIZE, .at = DEF(slice.memory_max_bytes),
 	 .needs = "slice"},
 	{"slice-cpu-max", "`none`",
 	 "CPU limit for all services in the slice together, in percent of one CPU, without the `%` "
@@ -703,7 +704,7 @@ static void digest(struct service_reader *reader, const struct key *key, const c
 		return;
 	crypto_generichash_state *state = key->flags & LIVE ? &reader->live : &reader->digest;
 	crypto_generichash_update(state, (const uint8_t *)name, strlen(name) + 1);
-	if (key->flags & LISTS)
+	if (key->flags & LISTS || (key->flags & SUITS && reader->suited))
 		state = &reader->live;
 	for (size_t i = 0; i < words->count; i++)
 		crypto_generichash_update(state, (const uint8_t *)words->word[i],

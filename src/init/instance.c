@@ -117,6 +117,11 @@ void instance_redefine(struct instance *instance, const struct service_def *def)
 		     memcmp(instance->def->live, def->live, DIGEST_BYTES) != 0;
 
 	standby_discard(instance);
+	if (instance->cgroup_fd >= 0 &&
+	    memcmp(instance->def->digest, def->digest, DIGEST_BYTES) == 0 &&
+	    instance->def->slice.memory_max_bytes != def->slice.memory_max_bytes &&
+	    cgroup_resize_slice(instance->cgroup_fd, &def->slice) < 0)
+		log_warn("%s: slice-memory-max", def->name);
 	instance->def = def;
 	instance->config = instance->supervisor->config;
 	instance->policy = policy_of(def);

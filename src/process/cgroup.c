@@ -356,6 +356,14 @@ static void lift_slice_limits(int cgroup_fd, const struct slice *slice)
 		write_at(cgroup_fd, "../cpu.max", "max");
 }
 
+int cgroup_resize_slice(int cgroup_fd, const struct slice *slice)
+{
+	char text[32] = "max";
+
+	number(text, sizeof(text), "", slice->memory_max_bytes);
+	return write_at(cgroup_fd, "../memory.max", text) < 0 && errno != ENOENT ? -1 : 0;
+}
+
 static void say_missing(struct cgroup_tree *tree, enum cgroup_controller which)
 {
 	if (!tree->said[which])

@@ -69,6 +69,8 @@ int cgroup_open(struct cgroup_tree *tree, const char *service);
  */
 int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_def *service,
 		 const char **key);
+/* Under a running service. -1 with errno; a missing controller is no error. */
+int cgroup_resize_slice(int cgroup_fd, const struct slice *slice);
 
 enum cgroup_oom {
 	CGROUP_OOM_NONE,  /* nobody in it was killed for want of memory, or nobody can tell */

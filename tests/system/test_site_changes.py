@@ -10,10 +10,10 @@ import pytest
 
 from process_cluster import ProcessCluster, pytestmark  # noqa: F401
 from supervised import wait_for
+from unpacked import PHP_VERSIONS
 
 SHOP, OTHER = "shop.example", "other.example"
 SITES = f"[site {SHOP}]\naddress = nfs\nuser = 1001\nworkers = 3\ndatabase = yes\ncron = 0 0 1 1 * php a.php\n"
-SITES += "[site second.example]\naddress = nfs\nuser = 1002\n"  # a cluster's only site has a larger `total-memory`
 OF_NEW_CLUSTERS = "ports = by-user\nunknown-hosts = refuse\nclient-requests = 100\nclient-connections = 400\nlogin-limit = 60/10m\n"
 CONNECT = "<?php $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'));"
 SLOW_PAGE = CONNECT + """
@@ -25,7 +25,7 @@ CHANGES = [["add", OTHER, "workers=2", "database=yes"],
            ["set", OTHER, "memory=64M", "upload=300M", "names=more.example", "closed=/private", "cron=0 0 1 1 * php a.php"],
            ["set", OTHER, "password=/admin /.htpasswd", "rate-limit=/login 5/1m", "block=192.0.2.0/24", "databases=other_a"],
            ["set", OTHER, "page-cache=1m", "htaccess=yes"],
-           ["set", OTHER, "user=2002"], ["rename", OTHER, "new.example"], ["remove", OTHER]]
+           ["set", OTHER, f"php-version={PHP_VERSIONS[0]}"], ["set", OTHER, "user=2002"], ["rename", OTHER, "new.example"], ["remove", OTHER]]
 # It has the list of sites in its arguments, and no site's request passes it.
 MAY_RESTART = {"database-tend@db"}
 

@@ -35,6 +35,10 @@ def wait_placed(cluster, status):
     assert 0 < parts_on_disk_mib(cluster) < CACHE_MIB / 2
 
 
+def pid_and_limit(cluster, node):
+    return cluster.service(node, "php-cgi@a.example")["pid"], int(cluster.read(node, "/sys/fs/cgroup/supervisor/slice=a.example/memory.max"))
+
+
 def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
     with own_machines("php-versions", {"DEMO_HOLD": "60s"}) as cluster:
         cluster.make_site(a=PAGES, b=PAGES)
@@ -64,8 +68,13 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         measured("requests during both changes; the longest, s", (len(visitors.good), visitors.longest()))
         wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
 
+        # The other site gets a part of the version's memory, without a restart.
+        home = cluster.page("/who.php")["php"]
+        pid, limit = pid_and_limit(cluster, home)
         apply(cluster, both.replace("php-version = 8.2\n", ""))
         wait_placed(cluster, "8.2 on the cache disk, 8.4 in use")
+        new_pid, new_limit = pid_and_limit(cluster, home)
+        assert new_pid == pid and new_limit > limit
         cluster.demo("stop", "php2")
         assert "busy" not in cluster.console("php2")
         assert says(cluster, "/version.php", "b.example") == "8.4"

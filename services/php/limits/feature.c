@@ -69,6 +69,8 @@ static bool read_total_memory(struct expansion *e)
 
 	if (given)
 		return variable_add_number(e, given);
+	if (e->suited)
+		*e->suited = true;
 	return variable_add_number(
 		e, workers_total_memory(memory_without_further_versions(e->cluster),
 					php_site(e->site)->memory_bytes, e->cluster->share_count));
