@@ -22,8 +22,10 @@ static void start_if_left(const struct cluster_share *site, const char *source)
 	const char *key = move_site(site)->from.word[0];
 	char why[64];
 
-	if (!move_finds_peer(source, key, MOVE_SOURCE, ASK_S, why, sizeof(why)))
+	if (!move_finds_peer(source, key, MOVE_SOURCE, ASK_S, why, sizeof(why))) {
+		worker_status("%s is arriving; asked %s: %s", site->name, source, why);
 		return;
+	}
 	log_info("starting %s: it has left the cluster of %s", site->name, source);
 	handover_apply("start", site->name, key);
 }
@@ -55,6 +57,8 @@ static bool end_pauses(const struct cluster *cluster)
 		log_warnx("resuming %s: `site move` has not extended its pause", site->name);
 		handover_apply("expire", site->name, move_site(site)->token);
 	}
+	if (!any)
+		worker_status("no site is moving");
 	return any;
 }
 
