@@ -17,9 +17,9 @@ PAGES = {
 }
 
 
-def pinned_mib(cluster):
-    """The files that php1 cannot drop from its memory."""
-    return sum(map(int, re.findall(r"(?m)^(?:Unevictable|Shmem): +(\d+)", cluster.read("php1", "/proc/meminfo")))) >> 10
+def pinned_mib(cluster, node):
+    """The files that the node cannot drop from its memory."""
+    return sum(map(int, re.findall(r"(?m)^(?:Unevictable|Shmem): +(\d+)", cluster.read(node, "/proc/meminfo")))) >> 10
 
 
 def parts_on_disk_mib(cluster):
@@ -50,16 +50,17 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         cluster.wait_home()
         assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]
         wait_placed(cluster, "8.2 in use, 8.4 in use")
-        assert "mprotect" not in cluster.do("php1", "log", "php-cgi@a.example")
+        home = cluster.page("/who.php")["php"]
+        assert "mprotect" not in cluster.do(home, "log", "php-cgi@a.example")
         both = pathlib.Path(cluster.state.cluster, "cluster.conf").read_text(encoding="ascii")
         both = both.replace("[share a.example]\n", "[share a.example]\ncron = * * * * * php task.php\n")
         with Visitors(cluster, timeout=120) as visitors:
-            before = pinned_mib(cluster)
+            before = pinned_mib(cluster, home)
             apply(cluster, re.sub(r"php-version = .*\n", "", both))
             wait_placed(cluster, "8.2 in use, 8.4 on the cache disk")
             wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.2")
-            wait_for("the memory is free", lambda: before - pinned_mib(cluster) > 35)
-            measured("memory that an unused version frees, MiB", before - pinned_mib(cluster))
+            wait_for("the memory is free", lambda: before - pinned_mib(cluster, home) > 35)
+            measured("memory that an unused version frees, MiB", before - pinned_mib(cluster, home))
 
             apply(cluster, both)
             wait_placed(cluster, "8.2 in use, 8.4 in use")
@@ -69,7 +70,6 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
 
         # The other site gets a part of the version's memory, without a restart.
-        home = cluster.page("/who.php")["php"]
         pid, limit = pid_and_limit(cluster, home)
         apply(cluster, both.replace("php-version = 8.2\n", ""))
         wait_placed(cluster, "8.2 on the cache disk, 8.4 in use")
