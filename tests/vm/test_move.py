@@ -62,7 +62,9 @@ def second_cluster(vms, home):
         host = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
         host.submit(int).result()  # its thread starts in the host's network
         stack.enter_context(unpacked.mounted())
-        one = stack.enter_context(One(home))
+        one = One(home)
+        one.options += "front-proxy = yes\n"
+        stack.enter_context(one)
         one.start()
         one.wait_ready()
         one.connect()
