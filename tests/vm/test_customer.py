@@ -140,7 +140,7 @@ def ordered(cluster, number):
 
 
 def upload(cluster, world, name, dies):
-    """A machine dies in the middle; the customer says the same once more, and goes on from where he was."""
+    """A machine dies in the middle; the customer says the same once more, and goes on from where he was. Returns when it died."""
     content = random.Random(name).randbytes(MEGABYTES << 20)
     local = world.directory / name
     local.write_bytes(content)
@@ -151,6 +151,7 @@ def upload(cluster, world, name, dies):
     time.sleep(3)
     assert cluster.get(f"/{name}")[0] == 404, "half a file under its real name"
     cluster.demo("kill", dies(cluster))
+    cut = datetime.datetime.now(datetime.UTC)
     sender.join()
     if answers[0].returncode != 0:
         wait_for("he goes on", lambda: (done := world.sftp(cluster, f"reput {local}\n")).returncode == 0 or print(done.stderr))
@@ -158,15 +159,20 @@ def upload(cluster, world, name, dies):
     fetched = world.directory / f"{name}.back"
     assert status and world.sftp(cluster, f"get {name} {fetched}\n").returncode == 0
     assert fetched.read_bytes() == content
+    return cut
 
 
 def who_transfers(cluster):
     return next(node for node in ("php1", "php2") if cluster.service(node, "transfer@a.example")["state"] == "ready")
 
 
-def missing_or_double(ticks):
-    minutes = [datetime.datetime.strptime(line[:16], "%Y-%m-%d %H:%M") for line in ticks]
-    return [str(after) for before, after in zip(minutes, minutes[1:]) if after - before != datetime.timedelta(minutes=1)]
+def assert_one_run_a_minute(ticks, cuts):
+    """A power cut may end a run, which is not repeated, or delay one into the next minute. It never adds one."""
+    minute = datetime.timedelta(minutes=1)
+    runs = [datetime.datetime.fromisoformat(line[:16] + "Z") for line in ticks]
+    assert len(runs) <= (runs[-1] - runs[0]) / minute + 1, ticks
+    gaps = [(before, after) for before, after in zip(runs, runs[1:]) if after - before > minute]
+    assert all(after - before == 2 * minute and any(before <= cut < after for cut in cuts) for before, after in gaps), (ticks, cuts)
 
 
 def kind(cluster):
@@ -180,8 +186,9 @@ def serves(cluster, world, measured):
     first = cluster.certificate()
     measured("customer: its first certificate from an authority after, s", round(time.monotonic() - begun, 1))
     wait_for("an order while the relay is away", lambda: ordered(cluster, 0))
+    cuts = []
     for number, dies in enumerate((who_transfers, lambda _: "web1", lambda _: "data1"), 1):
-        upload(cluster, world, f"upload-{number}.bin", dies)
+        cuts.append(upload(cluster, world, f"upload-{number}.bin", dies))
         wait_for("another order", lambda number=number: ordered(cluster, number))
         if number == 1:
             world.open_relay()
@@ -195,7 +202,7 @@ def serves(cluster, world, measured):
     wait_for("four runs of the task", lambda: cluster.read("data1", "/data/a.example/ticks").count("\n") > 3 or time.sleep(2), 600)
     ticks = cluster.read("data1", "/data/a.example/ticks").splitlines()
     measured("customer: minutes of a task", len(ticks))
-    assert not missing_or_double(ticks), ticks
+    assert_one_run_a_minute(ticks, cuts)
 
 
 def test_a_customers_site_has_all_it_needs_while_machines_die(measured, tmp_path):
