@@ -279,6 +279,27 @@ def test_a_site_that_has_run_since_the_pause_began_is_not_handed_over(pair):
     assert [value(two, site, key) for key in ("suspended", "moving")] == ["yes", ""], "the operator had suspended it"
 
 
+def test_a_site_that_has_left_and_cannot_start_raises_an_alarm(pair):
+    one, two = pair
+    site = "stuck.example"
+
+    def alarms():
+        return [alarm["site"] for alarm in two.nodes["data1"].supervised.status("moves")["alarms"]]
+
+    def suspend(old, new):
+        two.change(rf"(?s)(\[site {site}\].*?suspended = ){old}", rf"\g<1>{new}")
+
+    one.do("data1", "site", "add", site, "quota=", "rewrite=", "workers=1", "--yes")
+    one.put(site, {"page.txt": "text"})
+    with moving(one, two, site, "handing", WAIT) as client:
+        assert client.stdout.readline() == "waits\n" and alarms() == []
+        suspend("yes", "restoring")
+        assert json.loads(client.communicate("\n", 600)[0])[0]["state"] == "unfinished"
+    wait_for("the alarm", lambda: alarms() == [site], 120)
+    suspend("restoring", "yes")
+    wait_for("the site", lambda: one.get(site, "/page.txt") == (200, "text") and alarms() == [], 120)
+
+
 class Author(threading.Thread):
     """Sends its posts to both clusters in turn, and notes which database has saved each."""
 

@@ -259,13 +259,13 @@ static int apply_step(const void *context)
 	return code;
 }
 
-void handover_apply(const char *step, const char *site, const char *token)
+bool handover_apply(const char *step, const char *site, const char *token)
 {
 	const struct client_options options = {.run_dir = getenv("SUPERVISOR_RUN"),
 					       .arguments = VALUES,
 					       .argument = {step, site, token}};
 
-	subprocess_wait(subprocess_call(apply_step, &options));
+	return subprocess_wait(subprocess_call(apply_step, &options)) == 0;
 }
 
 int cmd_handover(int argc, char **argv)

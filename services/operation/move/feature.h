@@ -49,8 +49,8 @@ static inline bool move_is_overdue(const struct cluster_share *site)
 	return move_site(site)->deadline > 0 && move_site(site)->deadline < time(NULL);
 }
 
-/* A step without values, in a child. A failure is only logged. */
-void handover_apply(const char *step, const char *site, const char *token);
+/* A step without values, in a child. False: it failed, and has logged why. */
+bool handover_apply(const char *step, const char *site, const char *token);
 
 int cmd_handover(int argc, char **argv);
 int moves_worker(int argc, char **argv);
