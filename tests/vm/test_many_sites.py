@@ -164,7 +164,7 @@ def test_a_new_site_restarts_nothing_of_another(many, ssh, tmp_path):
 
 def test_apply_warns_of_more_workers_than_the_nodes_can_hold(many):
     """Without --yes it only shows its plan."""
-    text = many.cluster_file().replace("idle-stop = 2m\n", "", 60)
+    text = many.cluster_file().replace("idle-stop = 2m", "idle-stop = never", 60)
     with pytest.raises(CommandFailed, match="php1: .*1000 sites need at least"):
         many.feed("data1", ["apply", "-"], io.BytesIO(text.encode()))
 
