@@ -256,6 +256,14 @@ def test_nothing_starts_the_old_copy_by_mistake(pair, shop):
     assert (one.data / SHOP / "count.php").exists()
 
 
+def test_it_does_not_move_back_while_a_third_cluster_may_forward_to_the_old_copy(pair, shop):
+    one, two = pair
+    one.do("data1", "site", "set", SHOP, f"moved-from={'3' * 32} 192.0.2.3", "--yes")
+    assert "a third cluster may still forward" in move(two, one, SHOP, code=1)[0]["error"]
+    assert not value(one, SHOP, "moving") and not value(two, SHOP, "suspended")
+    one.do("data1", "site", "set", SHOP, "moved-from=", "--yes")
+
+
 def test_a_site_that_has_run_since_the_pause_began_is_not_handed_over(pair):
     one, two = pair
     site = "late.example"
