@@ -58,7 +58,7 @@ def parse(argv):
     parser.add_argument("--clients", type=int, default=CLIENTS, help=f"that many ({CLIENTS})")
     parser.add_argument("--database", action="store_true", help="each site has a database as well, and clients commit rows")
     parser.add_argument("--random-files", action="store_true", help="the last site does random file operations as well")
-    parser.add_argument("--plain", action="store_true", help="as `demo --plain`; also with --upgrade-from")
+    parser.add_argument("--plain", action="store_true", help="as `demo --plain`")
     parser.add_argument("--upgrade-from", metavar="COMMIT",
                         help="set up by that release; a machine of each role is upgraded before the faults, the others after them")
     parser.add_argument("--directory", default=os.path.join(nodes.BUILD, "chaos"), help="where the machines and the timeline are kept")
@@ -69,7 +69,6 @@ def parse(argv):
     strange = [name for name in options.fault if name not in faults.named()]
     if strange:
         parser.error(f"--fault: found {strange[0]!r}; --list prints those that there are")
-    options.plain |= options.upgrade_from is not None
     options.families = options.only.split(",") if options.only else faults.families(options.plain)
     unknown = set(options.families) - set(faults.catalogue())
     if unknown:
@@ -301,9 +300,9 @@ class Chaos:
 
     def __init__(self, options):
         self.options = options
-        self.cluster = (upgrade.Cluster(options.directory, options.upgrade_from) if options.upgrade_from
+        self.cluster = (upgrade.Cluster(options.directory, options.upgrade_from, options.plain) if options.upgrade_from
                         else nodes.Cluster(options.directory, options.plain))
-        if options.upgrade_from:
+        if options.upgrade_from and options.plain:
             self.cluster.environment = nodes.longer_timers(lease_s=6, hold_s=60)
 
     def rehearse(self):
@@ -364,7 +363,8 @@ class Chaos:
         words += [f"--clients {options.clients}"] if options.clients != CLIENTS else []
         words += ["--database"] if options.database else []
         words += ["--random-files"] if options.random_files else []
-        words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else ["--plain"] * options.plain
+        words += [f"--upgrade-from {options.upgrade_from}"] if options.upgrade_from else []
+        words += ["--plain"] if options.plain else []
         return " ".join(words)
 
     def report(self, run, count):

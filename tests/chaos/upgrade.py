@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import tempfile
 
 import faults
 import nodes
@@ -25,8 +26,8 @@ def version_in(build):
 class Cluster(nodes.Cluster):
     """The earlier commit's own demo makes the disks and the cluster file, and switches on the machines that are still `behind`."""
 
-    def __init__(self, directory, commit):
-        super().__init__(directory, plain=True)
+    def __init__(self, directory, commit, plain):
+        super().__init__(directory, plain)
         self.commit, self.behind = commit, set(nodes.NODES)
         self.earlier = os.path.join(os.path.abspath(directory), "earlier")
         self.earlier_build = os.path.join(self.earlier, "build")
@@ -36,17 +37,15 @@ class Cluster(nodes.Cluster):
             return ["env", f"BUILD={self.earlier_build}", os.path.join(self.earlier, "build.sh"), "demo"]
         return super().command(words)
 
-    def kind(self):
-        """An earlier demo has no --plain. It finds a plain cluster's file."""
-        return []
-
     def up(self, *options):
         """This checkout's images are baked first: that would hold the clients up."""
         shutil.rmtree(self.earlier, ignore_errors=True)
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", nodes.TOP, self.earlier], check=True)
         subprocess.run(["git", "-C", self.earlier, "checkout", "--quiet", "--detach", self.commit], check=True)
-        self.state.make()
-        nodes.recipe.Cluster(self.state, nodes.BUILD, self.site, None, database="--database" in options, plain=True).prepare(print)
+        with tempfile.TemporaryDirectory(dir=self.directory) as folder:  # the cluster's own state is left to the earlier demo
+            state = nodes.state.State(folder)
+            state.make()
+            nodes.recipe.Cluster(state, nodes.BUILD, self.site, None, database="--database" in options, plain=self.plain).prepare(print)
         super().up(*options)
         self.first_features = self.features()
 
