@@ -81,7 +81,8 @@ def start(cluster: nodes.Cluster, site: dict[str, bytes], queries: list[str]) ->
     """
     requests = " ".join(f"/usr/sbin/supervisor {FCGI} '{query}' &" for query in queries)
     jobs = {"services/fill.service": ONESHOT.format("fill"), "fill.sh": "/bin/tar -C /data -xf /stock/site/fill.tar; sync",
-            "services/writers.service": ONESHOT.format("writers"), "writers.sh": f"test $( ({requests} wait) | grep -c done) = {len(queries)}"}
+            "services/writers.service": ONESHOT.format("writers"),
+            "writers.sh": f"test $( ({requests} wait) | grep -o done | wc -l) = {len(queries)}"}
     machines = nodes.recipe.Cluster(cluster.state, nodes.BUILD, None, None, app="wordpress").machines
     for name in SCRIPTS:
         machines[name].kill()
