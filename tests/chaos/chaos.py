@@ -335,7 +335,8 @@ class Chaos:
         count = 0
         for fault, hold, peace in self.plan():
             count += 1
-            self.cluster.favour_data()
+            if not self.options.upgrade_from:  # a data node that boots would starve the web nodes, and no request may fail
+                self.cluster.favour_data()
             if not run.one(fault, hold, peace):
                 break
         return count
