@@ -37,6 +37,7 @@ SHARES = tuple(nodes.SHARES)
 CLIENTS = 4
 MINUTES = 2
 MISSED_S = 5  # a machine that was silent may lose an address, and who asks it, so much later
+FINISH_S = 5  # a planned move of the web address waits so long for a request (docs/concepts/failover.md)
 FAILURES = (AssertionError, LookupError, ValueError, nodes.agent.NoAnswer, nodes.agent.Refused)
 
 
@@ -225,8 +226,15 @@ class Run:
             missed = self.missed(a.start, a.end) - set(lanes)
             if missed and not a.lost:
                 self.timeline.add("note", "", f"{what}: {self.describe(a, zero)}; the others had missed {' '.join(sorted(missed))}")
+            elif self.was_too_slow_for_a_move(a):
+                self.timeline.add("note", "", f"{what}: {self.describe(a, zero)}; too slow for the move of the web address")
             else:
                 self.complain(f"{what}: {self.describe(a, zero)}")
+
+    def was_too_slow_for_a_move(self, attempt):
+        """On a busy host, an emulated page can take that long."""
+        return (attempt.error.startswith(("RemoteDisconnected", "ConnectionResetError")) and attempt.end - attempt.start >= FINISH_S
+                and any(text == "web: held here" for _, _, text in self.timeline.told(attempt.start, attempt.end + MISSED_S, "lease")))
 
     def missed(self, since, until):
         return {text.partition(": ")[0] for _, _, text in self.timeline.told(since - MISSED_S, until, "seen")

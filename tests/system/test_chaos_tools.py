@@ -230,6 +230,16 @@ def test_a_machine_without_a_processor_is_no_fault_of_the_site(stage, monkeypatc
     assert "the others had missed php2" in run.timeline.text(run.crowd.attempts())
 
 
+@pytest.mark.parametrize("seconds, error, lease, wrong", [(5.5, "RemoteDisconnected", "web", 0), (4.5, "RemoteDisconnected", "web", 1),
+                                                          (5.5, "RemoteDisconnected", "nfs-a", 1), (5.5, "502", "web", 1)])
+def test_a_move_of_the_web_address_may_cut_only_a_slow_request(stage, seconds, error, lease, wrong):
+    failed = attempt(0, 1, "append", False, stage.run.timeline.zero, error)
+    failed.end = failed.start + seconds
+    stage.run.timeline.add("lease", "web2", f"{lease}: held here", failed.end)
+    stage.run.failed("restart", [failed], failed.start, ["web1"])
+    assert len(stage.run.wrong) == wrong
+
+
 def test_what_was_promised_must_be_there_to_be_read_also_while_a_fault_lasts(stage):
     def forget(_):
         stage.site.forgets = True
