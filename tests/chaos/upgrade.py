@@ -58,9 +58,16 @@ class Cluster(nodes.Cluster):
         assert self.do(node, "version") == version_in(self.earlier_build), f"{node} does not run the earlier release"
         if node in faults.DATA:
             assert self.features() == self.first_features, "the filesystem has changed its format under a node of the earlier release"
+        if node in faults.PHP:
+            self.rehearse_php(*set(faults.PHP) - {node})
         self.behind.remove(node)
         faults.restart(self, node)
         assert self.do(node, "version") == version_in(nodes.BUILD), f"{node} does not run this checkout's program"
+
+    def rehearse_php(self, node):
+        """An emulated node can need minutes for its first start of php-fpm. The clients wait for one."""
+        for share in nodes.SHARES:
+            self.fcgi(node, "who.php", share, timeout=nodes.BOOT_S)
 
 
 def upgraded(node):
