@@ -23,7 +23,7 @@ SANITIZED = os.path.basename(os.path.dirname(BINARY)) == "asan"
 ASKER = os.path.join(os.environ.get("BUILD", os.path.join(TOP, "build")), "supervisor")
 DEADLINE_S = int(os.environ.get("DEADLINE_S", "60"))
 LIBC = ctypes.CDLL(None, use_errno=True)
-PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 0x4206, 0x4207, 0x40000000
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 17, 0x4206, 0x4207, 0x40000000
 
 
 def source_of(name):
@@ -116,6 +116,9 @@ class Hung:
         for request in (PTRACE_SEIZE, PTRACE_INTERRUPT):
             assert LIBC.ptrace(request, pid, None, None) == 0, os.strerror(ctypes.get_errno())
         os.waitpid(pid, WAIT_ALL)
+
+    def release(self):
+        assert LIBC.ptrace(PTRACE_DETACH, self.pid, None, None) == 0, os.strerror(ctypes.get_errno())
 
     def wait(self):
         """Its death is told to its parent once it was told here."""

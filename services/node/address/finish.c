@@ -20,6 +20,7 @@
 #define LOOK_MS	     10	 /* between two looks at the connections */
 #define ASK_EVERY_MS 50
 #define ASK_MS	     100 /* for the answer to a question about the lease */
+#define FIRST_ASKS   10	 /* of the first question, if there is no answer */
 #define MARGIN_MS    200 /* of the lease's time, that must be left */
 #define EXTEND_MS    250 /* the least time that this process gets before it is killed */
 #define QUIET_MS     250 /* the next question of a page that asks one after the other has come */
@@ -166,6 +167,18 @@ static uint64_t sure_until(const char *lease, uint64_t known)
 	return sure.until_ms;
 }
 
+/* The same when nothing is known yet. Process 1 is busy then: it is stopping other services too. */
+static uint64_t first_sure_until(const char *lease)
+{
+	for (int i = 0; i < FIRST_ASKS; i++) {
+		const uint64_t until_ms = sure_until(lease, UINT64_MAX);
+		if (until_ms != UINT64_MAX)
+			return until_ms;
+		worker_extend(EXTEND_MS);
+	}
+	return 0;
+}
+
 /* Asks for all the time that the lease leaves: a busy host can pause this machine at any step. */
 static void extend(uint64_t until_ms)
 {
@@ -296,7 +309,7 @@ static struct visits *visits_to(const struct cluster_address *address, struct ne
 bool finish_visits(const struct cluster_address *address, uint16_t files_port, int interface)
 {
 	struct netlink netlink;
-	uint64_t until_ms = sure_until(address->name, 0);
+	uint64_t until_ms = first_sure_until(address->name);
 
 	if (until_ms <= loop_now_ms() + MARGIN_MS)
 		return false;
