@@ -112,7 +112,7 @@ def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
     back(cluster, "php2")
     failed = [float(begin) + seconds - killed for begin, (status, seconds) in ends.items() if status >= 500]
     measured("php2 killed at work: its visitors are told after, s", [round(seconds, 1) for seconds in failed])
-    assert failed and max(failed) < 25
+    assert failed and max(failed) < 25, (killed, ends, ran)
     # Each once, on a node: those of php1 came to their end, those of php2 did not; who asked again was served.
     assert sorted(run for _, run in ran if run in ends) == sorted(ends)
     for node, run in ran:
