@@ -86,7 +86,7 @@ def test_a_machine_whose_supervisor_hangs_would_be_reset(cluster):
 
 
 def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
-    """It has run, perhaps: so it is not run again elsewhere, but its visitor is told, and may ask again."""
+    """It is unsafe to repeat, and has run, perhaps: so it is not run again elsewhere, but its visitor is told, and may ask again."""
     ends, begun = {}, set()
     cluster.page("/who.php?run=none")  # there are notes
     wait_asked(cluster, "php2")
@@ -94,7 +94,7 @@ def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
     def ask(number):
         begin = time.monotonic()
         begun.add(str(begin))
-        status, _ = cluster.get(f"/who.php?run={begin}&ms=20000", timeout=100)
+        status, _ = cluster.get(f"/who.php?run={begin}&ms=20000&nonce=1", timeout=100)
         ends[str(begin)] = (status, time.monotonic() - begin)
         if status != 200:
             ends[number] = cluster.get("/who.php", timeout=100)
