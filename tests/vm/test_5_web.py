@@ -94,15 +94,16 @@ def test_what_runs_on_a_php_node_that_dies_ends_at_once(cluster, measured):
     def ask(number):
         begin = time.monotonic()
         begun.add(str(begin))
-        status, _ = cluster.get(f"/who.php?run={begin}&ms=20000&nonce=1", timeout=100)
+        status, _ = cluster.get(f"/who.php?run={begin}&ms=40000&nonce=1", timeout=100)
         ends[str(begin)] = (status, time.monotonic() - begin)
         if status != 200:
             ends[number] = cluster.get("/who.php", timeout=100)
     threads = [threading.Thread(target=ask, args=(number,)) for number in range(4)]
-    for thread in threads:
+    for count, thread in enumerate(threads, 1):  # one by one: each locks the notes
         thread.start()
-    wait_for("php2 is at work", lambda: len(threads) == sum(
-        run in begun for _, run in map(str.split, cluster.page("/who.php?runs")["runs"])))
+        wait_for(f"page {count} has begun", lambda count=count: count == sum(
+            run in begun for _, run in map(str.split, cluster.page("/who.php?runs")["runs"])))
+    measured("four pages have begun after, s", round(time.monotonic() - min(map(float, begun)), 1))
     killed = time.monotonic()
     cluster.demo("kill", "php2")
     for thread in threads:
