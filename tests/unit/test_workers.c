@@ -33,10 +33,10 @@ static void a_site_leaves_memory_to_its_neighbours(void **state)
 	static const struct {
 		unsigned memory_mib, page_mib, sites, total_mib;
 	} cases[] = {
-		{282, 128, 2, 71},     /* the demo: less than one page may ask for */
-		{960, 128, 2, 389},    /* half of what the node does not need */
-		{960, 128, 60, 389},   /* another site restarts nobody's workers */
-		{960, 128, 1, 778},    /* no neighbour */
+		{282, 128, 2, 62},     /* the demo: less than one page may ask for */
+		{960, 128, 2, 380},    /* half of what the node does not need */
+		{960, 128, 60, 380},   /* another site restarts nobody's workers */
+		{960, 128, 1, 760},    /* no neighbour */
 		{64000, 128, 5, 2048}, /* more than its workers can use is of no use to it */
 		{960, 512, 2, 576},    /* the operator has allowed large pages */
 		{0, 128, 0, 48},       /* nothing is known */
