@@ -536,10 +536,11 @@ static void ask_to_move(struct lease_pass *p, size_t i)
 	struct lease_move *w = &lease->move;
 	struct lease_message m = {.kind = LEASE_MOVE, .lease = (uint16_t)i, .about = w->to};
 
-	if (lease->holder != w->holder || p->now >= w->end_ms) {
+	/* Forgotten as soon as it is obeyed: the next order may bring the same holder back. */
+	if (lease->holder != w->holder || p->now >= w->end_ms)
 		w->end_ms = 0;
+	if (!w->end_ms || p->now < w->due_ms)
 		return;
-	}
 	w->due_ms = p->now + p->l->timers.retry_ms;
 	lease_send(p, w->holder, &m);
 }
@@ -750,8 +751,7 @@ void hold_advance(struct lease_pass *p, size_t i)
 	} else if (lease->state >= LEASE_ASKING && p->now >= lease->ask_due_ms) {
 		ask_again(p, i);
 	}
-	if (lease->move.end_ms && p->now >= lease->move.due_ms)
-		ask_to_move(p, i);
+	ask_to_move(p, i);
 	if (lease->repeats && p->now >= lease->repeat_due_ms) {
 		lease->repeats--;
 		lease->repeat_due_ms = p->now + l->timers.retry_ms / 2;

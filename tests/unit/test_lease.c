@@ -157,6 +157,21 @@ static void moved_by_hand_it_stays(void **state)
 	end(w);
 }
 
+/* The node that was asked repeats an order until it is obeyed. That must not undo the next order. */
+static void moved_there_and_back_at_once(void **state)
+{
+	struct world *w = settled(3, 3);
+
+	(void)state;
+	operator_moves(w, 1, 1);
+	world_run(w, 60);
+	assert_int_equal(holder_of(w, 0), 1);
+	operator_moves(w, 1, 0);
+	world_run(w, 3000);
+	assert_int_equal(holder_of(w, 0), 0);
+	end(w);
+}
+
 static void move_to_one_that_is_not_ready(void **state)
 {
 	struct world *w = settled(3, 3);
@@ -603,6 +618,7 @@ int main(void)
 		cmocka_unit_test(move_within_a_tenth_of_a_second),
 		cmocka_unit_test(a_move_among_slow_machines_is_no_storm),
 		cmocka_unit_test(moved_by_hand_it_stays),
+		cmocka_unit_test(moved_there_and_back_at_once),
 		cmocka_unit_test(move_to_one_that_is_not_ready),
 		cmocka_unit_test(a_drained_node_gives_it_away),
 		cmocka_unit_test(not_ready_any_more),
