@@ -173,6 +173,8 @@ def test_a_full_cache_gives_up_what_was_used_longest_ago_and_not_what_is_in_use(
         cluster.demo("stop", "php1")  # only what is on the disk is left
         cluster.demo("start", "php1")
         cluster.wait_ready(["php1"])
+        cluster.mount("php1")
+        wait_for("the waking site has read its files", lambda: cluster.service("php1", "prefetch@a.example")["state"] == "ended")
         assert read_from_server(cluster, 0, hot) < hot
         assert read_from_server(cluster, hot, 2 * hot) >= hot
     finally:
