@@ -73,8 +73,8 @@ def test_no_part_failed_in_the_machines_life(cluster, powered_off, node):
     """The console from its boot on, but for what the tests have killed, what a slow host made late, and the page that eats all memory."""
     assert powered_off
     known = re.compile(r"killed by signal 9|not ready in|did not stop in|not done in|php-cgi@a.example:\d: killed: out of memory")
-    # test_5_stuck.py has the watchdog print the stuck threads' stacks, before it resets the node.
-    console = re.sub(r"(?s)sysrq: Show Blocked State.*?(?=supervisor: \S+: profile )", "", cluster.console(node), count=1)
+    # test_5_stuck.py has the watchdog print the stuck threads' stacks, before it resets the node: data1 once, data2 twice.
+    console = re.sub(r"(?s)sysrq: Show Blocked State.*?(?=supervisor: \S+: profile )", "", cluster.console(node), count=2 if node == "data2" else 1)
     assert not [line for line in console.splitlines() if DISORDER.search(line) and not known.search(line)]
 
 
