@@ -14,6 +14,7 @@ sys.path.append(os.path.join(TOP, "tests", "helpers"))
 import peers  # noqa: E402
 from runbook import SITE, Runbook  # noqa: E402
 
+PART = "scenarios"
 QUOTA_MIB = 80
 
 
@@ -42,7 +43,8 @@ def test_the_commands_of_the_page_clean_a_hacked_site(tmp_path: pathlib.Path) ->
         cloud.bake(f"images/{role}", role, "--seed", "seed", *options)
     machines = "".join(f"{name[:-1]} = {address_of(number)}\n" for name, number in NUMBERS.items())
     (tmp_path / "hosting.conf").write_text(f"cluster = hosting\nsite = {SITE}\n{admin}{machines}")
-    with cloud.open(), peers.running(peers.rest_server(tmp_path / "rest", f"{OPERATOR}:8000")):
+    rest = peers.rest_server(tmp_path / "rest", f"{OPERATOR}:8000")  # may fetch it, so before the network is left
+    with cloud.open(), peers.running(rest):
         hosting = create(cloud)
         Runbook(tmp_path, lambda commands: shell(cloud, commands), lambda path: get(WEB, path, site=SITE), OPERATOR).follow()
 
