@@ -6,6 +6,7 @@ All addresses are on the loopback interface of a network namespace without a way
 import contextlib
 import json
 import os
+import pathlib
 import socket
 import subprocess
 import sys
@@ -120,6 +121,9 @@ def test_a_limited_site_keeps_its_database_its_name_server_and_its_own_pages(top
 @pytest.mark.skipif(not os.path.exists("/proc/sys/net/mptcp"), reason="this kernel has no MPTCP")
 def test_multipath_tcp_is_limited_too(top):
     with php_node(top + sites(a="outgoing = none")):
+        # Each network namespace has its own switch.
+        if pathlib.Path("/proc/sys/net/mptcp/enabled").read_text() == "0\n":
+            pytest.skip("this kernel has MPTCP switched off")
         assert [connects(user, OUTSIDE, 80, IPPROTO_MPTCP) for user in (A, B)] == [False, True]
 
 
