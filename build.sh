@@ -77,9 +77,17 @@ static_libs() {
 	flock "$CACHE/static/lock" "$TOP/src/static-libs.sh" "$STATIC"
 }
 
+need_gcc() {
+	local version
+	version=$(gcc -dumpfullversion)
+	[ "${version%%.*}" -ge 16 ] ||
+		die "this needs GCC 16 or later as the first gcc in PATH, found: $version at $(command -v gcc)"
+}
+
 build() {
 	local jobs=${JOBS:-$(nproc)} product
 	need_packages build
+	need_gcc
 	if [ -n "$TARGET" ]; then
 		need_packages cross
 		make_folder "$BUILD"
@@ -145,6 +153,7 @@ main() {
 		;;
 	sim)
 		need_packages build test
+		need_gcc
 		make_folder "$BUILD"
 		make -s -f src/Makefile -j "${JOBS:-$(nproc)}" VARIANT=sim BUILD="$BUILD" sim
 		exec "$BUILD/sim/sim" "$@"

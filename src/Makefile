@@ -25,13 +25,17 @@ LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wformat=2 -Wvla -Werror
 # The last of those that fit counts, and the libraries may lie below the sources.
-COMMON := -std=gnu11 -D_GNU_SOURCE -I. -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build
+COMMON := -std=gnu23 -D_GNU_SOURCE -I. -g -ffile-prefix-map=$(CURDIR)=. -ffile-prefix-map=$(BUILD)=build
+
+# Otherwise "= {0}" clears only the first member of a union, and no padding; structures are compared
+# and sent as bytes. clang clears them without being asked.
+GCC := gcc -fzero-init-padding-bits=all
 
 # -MT: ccache may shorten the path after -o, and make would not know that target.
 DEPEND = -MMD -MP -MT $@
 
 # Where the kernel randomizes addresses with 32 bits instead of 28, it puts about every seventh
-# position-independent program where the sanitizers of gcc 12 and clang 14 have their heap.
+# position-independent program where older sanitizers have their heap.
 FIXED_PLACE := -fno-pie -no-pie
 
 ifeq ($(VARIANT),static)
@@ -40,11 +44,13 @@ THIS_MACHINE := $(shell uname -m)
 MACHINE := $(or $(TARGET),$(THIS_MACHINE))
 ifeq ($(MACHINE),$(THIS_MACHINE))
 MUSL := /usr/lib/$(MACHINE)-linux-musl
-CC := musl-gcc
+CC := $(GCC) -specs $(MUSL)/musl-gcc.specs
 TOOLS :=
 else
 MUSL := $(STATIC)/musl/usr/lib/$(MACHINE)-linux-musl
-CC := $(STATIC)/musl-gcc
+# Debian's gcc for other machines does not know C23. It builds the libraries, and links.
+CC := clang-22 --target=$(MACHINE)-linux-musl -nostdlibinc -isystem $(STATIC)/musl/usr/include/$(MACHINE)-linux-musl
+WARNINGS :=
 TOOLS := $(MACHINE)-linux-gnu-
 endif
 CFLAGS := $(COMMON) $(WARNINGS) -Os -fPIE -ffunction-sections -fdata-sections \
@@ -58,12 +64,12 @@ LIBS := -L$(STATIC)/lib -lcap -lseccomp -lsodium $(MUSL)/libc.a -lgcc
 else ifeq ($(VARIANT),asan)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer \
 	$(FIXED_PLACE)
-CC := gcc
+CC := $(GCC)
 CFLAGS := $(COMMON) $(WARNINGS) -O1 $(SANITIZE)
 LINK := gcc $(SANITIZE)
 LIBS := -lcap -lseccomp -lsodium
 else ifeq ($(VARIANT),sim)
-CC := gcc
+CC := $(GCC)
 CFLAGS := $(COMMON) $(WARNINGS) -O2
 LINK := gcc
 LIBS := -lsodium
@@ -71,9 +77,9 @@ else ifeq ($(VARIANT),fuzz)
 # gcc is the judge of the code; clang's warnings differ from release to release.
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer \
 	$(FIXED_PLACE)
-CC := clang
+CC := clang-22
 CFLAGS := $(COMMON) -O1 $(SANITIZE) -fsanitize=fuzzer-no-link
-LINK := clang $(SANITIZE)
+LINK := clang-22 $(SANITIZE)
 LIBS := -lcap -lseccomp -lsodium
 else
 $(error VARIANT is '$(VARIANT)'; expected static, asan, sim or fuzz)
@@ -164,7 +170,7 @@ replace = @if cmp -s $(1).new $(1); then rm $(1).new; else mv $(1).new $(1); fi
 
 $(OUT)/flags: FORCE
 	@mkdir -p $(@D)
-	@echo '$(CC) $(CFLAGS) | $(LINK) $(LIBS)' >$@.new
+	@echo '$(shell $(CC) -dumpversion) $(CC) $(CFLAGS) | $(LINK) $(LIBS)' >$@.new
 	$(call replace,$@)
 
 # A removed source file must leave the program.

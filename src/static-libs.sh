@@ -139,6 +139,7 @@ main() {
 	trap "rm -rf '$work'" EXIT
 	cd "$work"
 	cc="musl-gcc"
+	export REALGCC=gcc # without it, musl-gcc calls Debian's own
 	if [ -n "$tools" ]; then
 		cc=$out/musl-gcc
 		export AR="${tools}ar" RANLIB="${tools}ranlib" STRIP="${tools}strip"

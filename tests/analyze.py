@@ -18,9 +18,9 @@ TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 KNOWN = os.path.join(TOP, "tests/analyze.known")
 # The demo's switch needs libslirp.
 SLIRP = subprocess.run(["pkg-config", "--cflags", "slirp"], capture_output=True, text=True, check=False).stdout.split()
-FLAGS = ["-std=gnu11", "-D_GNU_SOURCE", "-I.", *SLIRP]
+FLAGS = ["-std=gnu23", "-D_GNU_SOURCE", "-I.", *SLIRP]
 TOOLS = {
-    "clang-tidy": lambda file: ["clang-tidy", "--quiet", file, "--", *FLAGS],
+    "clang-tidy": lambda file: ["clang-tidy-22", "--quiet", file, "--", *FLAGS],
     "gcc": lambda file: ["gcc", *FLAGS, "-O1", "-fanalyzer", "-c", "-o", "/dev/null", file],
     "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", "-D_GNU_SOURCE", "-D__x86_64__",
                               "--template={file}:{line}:{column}: warning: {message} [{id}]", file],

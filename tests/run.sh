@@ -134,9 +134,9 @@ new_files() { # PATTERN…
 # Seconds a file: one that was clean is looked at again when it, or what it includes, has changed.
 run_tidy() { # FILE
 	local seen
-	seen=$BUILD/tidy/$( (cat .clang-tidy tests/.clang-tidy && clang -E -C "${tidy_flags[@]}" "$1") | sha256sum | cut -d ' ' -f 1)
+	seen=$BUILD/tidy/$( (cat .clang-tidy tests/.clang-tidy && clang-22 -E -C "${tidy_flags[@]}" "$1") | sha256sum | cut -d ' ' -f 1)
 	[ -e "$seen" ] && return
-	if clang-tidy --quiet "--header-filter=$tidy_headers" "$1" -- "${tidy_flags[@]}"; then
+	if clang-tidy-22 --quiet "--header-filter=$tidy_headers" "$1" -- "${tidy_flags[@]}"; then
 		touch "$seen"
 	else
 		touch "$LOG/tidy.failed"
@@ -147,7 +147,7 @@ run_tidy() { # FILE
 check_tidy() {
 	local tidy_headers
 	local -a tidy_flags files
-	read -ra tidy_flags <<<"-std=gnu11 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(pkg-config --cflags slirp)"
+	read -ra tidy_flags <<<"-std=gnu23 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(pkg-config --cflags slirp)"
 	tidy_headers="(^|/)($(new_files '*.h' | paste -sd '|'))\$"
 	mapfile -t files < <(new_files '*.c')
 	mkdir -p "$BUILD/tidy"

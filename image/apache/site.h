@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_IMAGE_APACHE_SITE_H
 #define SUPERVISOR_IMAGE_APACHE_SITE_H
 
-#include <stdbool.h>
-
 #include <httpd.h> /* the others need it first */
 
 #include <apr_strings.h>

@@ -10,7 +10,7 @@ from .debs import Debs, package_list
 from .tools import BINUTILS, Tools
 
 SOURCE = pathlib.Path(IMAGE, "apache")
-FLAGS = ("-shared -fPIC -O2 -s -std=gnu11 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection -Wl,-z,relro,-z,now "
+FLAGS = ("-shared -fPIC -O2 -s -std=gnu23 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection -Wl,-z,relro,-z,now "
          "-fno-use-linker-plugin -Wall -Wextra -Wconversion -Wno-unused-parameter -nostdlib "
          "-isystem=/usr/include/apache2 -isystem=/usr/include/apr-1.0")
 

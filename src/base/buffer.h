@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_BASE_BUFFER_H
 #define SUPERVISOR_BASE_BUFFER_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* All zero at first. The owner frees `text`. */

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_BASE_FASTCGI_CALL_H
 #define SUPERVISOR_BASE_FASTCGI_CALL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_BASE_PERCENT_H
 #define SUPERVISOR_BASE_PERCENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define PERCENT_BYTES(bytes) (3 * (bytes) + 1)

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_BASE_RANDOM_H
 #define SUPERVISOR_BASE_RANDOM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* False with errno. Async-signal-safe. */

@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_BASE_REPLACE_H
 #define SUPERVISOR_BASE_REPLACE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct replace_options {

@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_BASE_SUBPROCESS_H
 #define SUPERVISOR_BASE_SUBPROCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -9,7 +9,6 @@
 #define SUPERVISOR_BASE_TREE_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TREE_DEPTH_MAX 200

@@ -1,6 +1,5 @@
 #include "src/cli/answer.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_CLI_CONFIRM_H
 #define SUPERVISOR_CLI_CONFIRM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* In the environment: a descriptor that carries what is typed at a terminal on another machine. */

@@ -3,7 +3,6 @@
 #ifndef SUPERVISOR_CLI_OPTIONS_H
 #define SUPERVISOR_CLI_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define CLIENT_ARGUMENTS_MAX 64

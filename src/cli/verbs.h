@@ -6,8 +6,6 @@
 #ifndef SUPERVISOR_CLI_VERBS_H
 #define SUPERVISOR_CLI_VERBS_H
 
-#include <stdbool.h>
-
 /* Exit codes of every verb. */
 enum { EXIT_FINE = 0, EXIT_NO = 1, EXIT_USAGE = 2 };
 

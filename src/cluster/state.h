@@ -37,7 +37,6 @@
 #ifndef SUPERVISOR_CLUSTER_STATE_H
 #define SUPERVISOR_CLUSTER_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -306,15 +305,15 @@ struct cluster_state {
 	struct member_view member[GOSSIP_NODES_MAX]; /* node_count of them travel */
 };
 
-_Static_assert(sizeof(struct setup_lease) == 72, "no padding");
-_Static_assert(sizeof(struct setup_node) == 144, "no padding");
-_Static_assert(offsetof(struct cluster_setup, node) == 1440, "no padding");
-_Static_assert(sizeof(struct node_state) == 224, "no padding");
-_Static_assert(offsetof(struct member_said, boot_id) == 32, "no padding");
-_Static_assert(sizeof(struct member_view) == 296, "no padding");
-_Static_assert(sizeof(struct lease_view) == 64, "no padding");
-_Static_assert(sizeof(struct fence_view) == 40 + sizeof(struct fence_kept), "no padding");
-_Static_assert(offsetof(struct cluster_state, member) == 1816, "no padding");
+static_assert(sizeof(struct setup_lease) == 72, "no padding");
+static_assert(sizeof(struct setup_node) == 144, "no padding");
+static_assert(offsetof(struct cluster_setup, node) == 1440, "no padding");
+static_assert(sizeof(struct node_state) == 224, "no padding");
+static_assert(offsetof(struct member_said, boot_id) == 32, "no padding");
+static_assert(sizeof(struct member_view) == 296, "no padding");
+static_assert(sizeof(struct lease_view) == 64, "no padding");
+static_assert(sizeof(struct fence_view) == 40 + sizeof(struct fence_kept), "no padding");
+static_assert(offsetof(struct cluster_state, member) == 1816, "no padding");
 
 /* ---- the fence worker ---- */
 

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_CLUSTERFILE_SITE_FILES_H
 #define SUPERVISOR_CLUSTERFILE_SITE_FILES_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <time.h>
 

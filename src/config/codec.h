@@ -13,7 +13,6 @@
 #ifndef SUPERVISOR_CONFIG_CODEC_H
 #define SUPERVISOR_CONFIG_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,7 @@
 
 size_t feature_offset(const struct feature *feature, enum key_scope scope)
 {
-	const size_t align = _Alignof(max_align_t);
+	const size_t align = alignof(max_align_t);
 	size_t offset = 0;
 
 	for (const struct feature *const *before = features; *before != feature; before++)

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_FEATURE_FEATURE_H
 #define SUPERVISOR_FEATURE_FEATURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct cluster;
@@ -28,12 +27,12 @@ enum key_scope {
 
 /* The values of all features' keys in one scope: their structs, one after another. */
 struct key_values {
-	_Alignas(max_align_t) unsigned char bytes[2048];
+	alignas(max_align_t) unsigned char bytes[2048];
 };
 
 /* The same for KEYS_SITE. Many processes hold thousands of these. */
 struct site_values {
-	_Alignas(max_align_t) unsigned char bytes[768];
+	alignas(max_align_t) unsigned char bytes[768];
 };
 
 struct feature_keys {

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_GOSSIP_WAY_H
 #define SUPERVISOR_GOSSIP_WAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "src/gossip/wire.h"

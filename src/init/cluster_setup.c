@@ -6,13 +6,13 @@
 
 #define ROLE_DATA "data"
 
-_Static_assert(GOSSIP_NODES_MAX == CLUSTER_NODES_MAX, "all nodes are shown");
-_Static_assert(LEASES_MAX == CLUSTER_ADDRESSES_MAX, "and all addresses");
-_Static_assert(GOSSIP_NAME_BYTES == NAME_BYTES, "as they are called");
-_Static_assert(GOSSIP_KEYS_MAX == KEYS_MAX, "with all keys …");
-_Static_assert(GOSSIP_KEY_BYTES == KEY_BYTES, "… whole");
-_Static_assert(CLUSTER_VOTERS_MAX == LEASE_VOTERS_MAX, "check knows how many");
-_Static_assert(TAGS_BYTES == GOSSIP_TAGS_OWN_MAX + 1, "all of them are told");
+static_assert(GOSSIP_NODES_MAX == CLUSTER_NODES_MAX, "all nodes are shown");
+static_assert(LEASES_MAX == CLUSTER_ADDRESSES_MAX, "and all addresses");
+static_assert(GOSSIP_NAME_BYTES == NAME_BYTES, "as they are called");
+static_assert(GOSSIP_KEYS_MAX == KEYS_MAX, "with all keys …");
+static_assert(GOSSIP_KEY_BYTES == KEY_BYTES, "… whole");
+static_assert(CLUSTER_VOTERS_MAX == LEASE_VOTERS_MAX, "check knows how many");
+static_assert(TAGS_BYTES == GOSSIP_TAGS_OWN_MAX + 1, "all of them are told");
 
 static bool is_data(const struct cluster_node *node)
 {

@@ -39,8 +39,8 @@ static bool write_all(const void *bytes, size_t size)
 	return true;
 }
 
-static _Noreturn void run_child(const struct config_source *given, struct config_report *report,
-				int result_fd)
+[[noreturn]] static void run_child(const struct config_source *given, struct config_report *report,
+				   int result_fd)
 {
 	struct config_source source = *given;
 	struct config *config = NULL;

@@ -114,7 +114,7 @@ static bool drop_capabilities(void)
 
 /* ---- system calls */
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "LOAD takes an argument's lower half");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "LOAD takes an argument's lower half");
 
 #define LOAD(member)	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 #define RETURN(what)	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_##what)

@@ -13,7 +13,6 @@
 #ifndef SUPERVISOR_INIT_PREFORK_H
 #define SUPERVISOR_INIT_PREFORK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "src/base/loop.h"

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_KERNEL_MEMINFO_H
 #define SUPERVISOR_KERNEL_MEMINFO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Available memory includes cached files that can be dropped. False: the file lacks a value. */

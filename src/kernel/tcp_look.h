@@ -7,7 +7,6 @@
 
 #include <linux/inet_diag.h>
 #include <linux/tcp.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "src/config/cluster.h"

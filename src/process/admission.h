@@ -8,8 +8,6 @@
 #ifndef SUPERVISOR_PROCESS_ADMISSION_H
 #define SUPERVISOR_PROCESS_ADMISSION_H
 
-#include <stdbool.h>
-
 #include "src/config/service.h"
 
 /* 0, or -1 with errno. `map` gets a descriptor for the caller to close in either case, or -1. */

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_PROCESS_TEXT_H
 #define SUPERVISOR_PROCESS_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct text {

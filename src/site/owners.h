@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SITE_OWNERS_H
 #define SUPERVISOR_SITE_OWNERS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Owns the files of a removed site once another site has its user. No process runs as it. */

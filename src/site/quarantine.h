@@ -8,8 +8,6 @@
 #ifndef SUPERVISOR_SITE_QUARANTINE_H
 #define SUPERVISOR_SITE_QUARANTINE_H
 
-#include <stdbool.h>
-
 /* `site` is the name of its directory. A failure is logged. */
 void quarantine_mark(const char *site, bool quarantined);
 bool quarantine_has(const char *site);

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SITE_SERVED_H
 #define SUPERVISOR_SITE_SERVED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SERVED_BY ".served-by"

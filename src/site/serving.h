@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_SITE_SERVING_H
 #define SUPERVISOR_SITE_SERVING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define SERVING_THREADS 8 /* of each server, at least */

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SITE_STAGING_H
 #define SUPERVISOR_SITE_STAGING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SITE_TREE_COPY_H
 #define SUPERVISOR_SITE_TREE_COPY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

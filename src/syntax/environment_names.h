@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SYNTAX_ENVIRONMENT_NAMES_H
 #define SUPERVISOR_SYNTAX_ENVIRONMENT_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* How long the name at the beginning of `text` is; 0: there is none. */

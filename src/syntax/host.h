@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SYNTAX_HOST_H
 #define SUPERVISOR_SYNTAX_HOST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "src/syntax/lines.h"

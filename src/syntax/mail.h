@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SYNTAX_MAIL_H
 #define SUPERVISOR_SYNTAX_MAIL_H
 
-#include <stdbool.h>
-
 #define MAIL_ADDRESS_BYTES 255 /* with its NUL: RFC 5321 */
 
 /* NAME@HOST, in letters that need no quotes anywhere. */

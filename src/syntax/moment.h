@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SYNTAX_MOMENT_H
 #define SUPERVISOR_SYNTAX_MOMENT_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #define MOMENT_BYTES 24

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SYNTAX_TEXT_H
 #define SUPERVISOR_SYNTAX_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "src/base/arena.h"

@@ -3,7 +3,6 @@
 #define SUPERVISOR_SYNTAX_TYPES_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/resource.h>

@@ -19,7 +19,6 @@
 #ifndef SUPERVISOR_WORKER_ALARMS_H
 #define SUPERVISOR_WORKER_ALARMS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 void alarm_add(const char *kind, const char *site, const char *format, ...)

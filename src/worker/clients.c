@@ -11,7 +11,7 @@
 
 #define SOCKET_AGAIN 3 /* the same one (sd_listen_fds(3)); no program is to inherit it */
 
-_Noreturn void clients_serve(int (*serve)(void *owner, int fd, size_t others), void *owner)
+[[noreturn]] void clients_serve(int (*serve)(void *owner, int fd, size_t others), void *owner)
 {
 	size_t clients = 0;
 

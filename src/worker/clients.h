@@ -8,6 +8,6 @@
  * Accepts at the socket that is our standard input. In a process of its own, whose exit code it
  * returns, serve() gets each client, and how many others are being served.
  */
-_Noreturn void clients_serve(int (*serve)(void *owner, int fd, size_t others), void *owner);
+[[noreturn]] void clients_serve(int (*serve)(void *owner, int fd, size_t others), void *owner);
 
 #endif

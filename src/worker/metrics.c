@@ -2,11 +2,11 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 
 #include "src/base/buffer.h"
+#include "src/base/dirname.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 

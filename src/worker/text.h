@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_WORKER_TEXT_H
 #define SUPERVISOR_WORKER_TEXT_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #include "src/base/arena.h"

@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <linux/watchdog.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>

@@ -6,8 +6,6 @@
 #define _GNU_SOURCE
 #endif
 #include <glob.h>
-#include <libgen.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -15,6 +13,7 @@
 #include "services/storage/ocfs2/grow.c"       // NOLINT(bugprone-suspicious-include)
 #include "services/storage/ocfs2/superblock.c" // NOLINT(bugprone-suspicious-include)
 #include "small_vm.h"
+#include "src/base/dirname.h"
 
 #define BLOCK	   ((off_t)4096)
 #define PER_FOLDER 100
@@ -203,7 +202,7 @@ static long now_ms(void)
 /* A table's file in so many pieces, written as InnoDB does. Prints the use before and after. */
 static void table(long pieces)
 {
-	static _Alignas(BLOCK) long page[BLOCK / sizeof(long)];
+	static alignas(BLOCK) long page[BLOCK / sizeof(long)];
 	const long before = used_percent();
 	const int fd = open("table", O_RDWR | O_CREAT | O_DIRECT, 0600);
 

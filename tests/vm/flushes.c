@@ -77,7 +77,7 @@ static void join_disks(void)
 /* As a database writes: no metadata changes, so fdatasync(2) is an empty flush. */
 static void overwrite(void)
 {
-	static _Alignas(BLOCK) char block[BLOCK];
+	static alignas(BLOCK) char block[BLOCK];
 	const int fd = open("/data/table", O_WRONLY | O_CREAT | O_DIRECT, 0600);
 	int early = 0;
 

@@ -12,6 +12,8 @@ import kernel_faults
 from nodes import DEADLINE_S, TOP, agent, qmp_events, state, wait_for
 import machine
 
+MUSL_GCC = ("env", "REALGCC=gcc", "musl-gcc")  # by itself, musl-gcc calls Debian's gcc, which does not know C23
+
 
 def headers(where):
     """The kernel's headers for musl-gcc, which has its own idea of /usr/include."""
@@ -26,7 +28,7 @@ def headers(where):
 def trouble_program(directory):
     """Builds tests/vm/trouble.c; returns its path."""
     program = os.path.join(directory, "trouble")
-    subprocess.run(["musl-gcc", "-static", "-O1", "-isystem", headers(directory), "-o", program,
+    subprocess.run([*MUSL_GCC, "-static", "-O1", "-isystem", headers(directory), "-o", program,
                     os.path.join(TOP, "tests/vm/trouble.c")], check=True)
     return program
 

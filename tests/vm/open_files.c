@@ -5,7 +5,6 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/un.h>
@@ -140,7 +139,7 @@ static void map_100(void)
 
 static void send_50(void)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
 	const struct msghdr message = {.msg_control = control, .msg_controllen = sizeof(control)};
 	int pair[2];
 

@@ -18,7 +18,7 @@ import sys
 import disks
 import kernel_faults
 import test_durability as small_vm
-from lone import headers
+from lone import MUSL_GCC, headers
 from nodes import BUILD
 
 TOP = small_vm.TOP
@@ -32,7 +32,7 @@ FILESYSTEM_ERROR = re.compile(r"(?m)(?:OCFS2: ERROR|\w+:\d+ ERROR: (?!.* = -(?:2
 
 
 def compile_program(program: pathlib.Path, *sources: pathlib.Path) -> pathlib.Path:
-    subprocess.run(["musl-gcc", "-static", "-O1", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE=", "-I", TOP, "-isystem", headers(program.parent),
+    subprocess.run([*MUSL_GCC, "-static", "-O1", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE=", "-I", TOP, "-isystem", headers(program.parent),
                     "-o", program, *sources], check=True)
     return program
 

@@ -6,7 +6,6 @@
 #include <arpa/inet.h>
 #include <linux/netlink.h>
 #include <math.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/quota.h>
 #include <sys/wait.h>

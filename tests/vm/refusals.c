@@ -3,7 +3,6 @@
 #define _GNU_SOURCE
 #endif
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/quota.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -16,7 +15,7 @@
 #define SECTOR	  512
 #define FILE_SIZE (CLUSTER - 100) /* too large for the inode, so it takes the whole quota */
 
-static _Alignas(CLUSTER) char bytes[2 * CLUSTER];
+static alignas(CLUSTER) char bytes[2 * CLUSTER];
 
 static void print_usage(const char *when)
 {

@@ -15,7 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static _Noreturn void finish(void)
+[[noreturn]] static void finish(void)
 {
 	fflush(stdout);
 	reboot(RB_POWER_OFF);

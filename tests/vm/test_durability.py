@@ -32,7 +32,7 @@ sys.path.insert(0, str(TOP / "image" / "demo"))
 import bake  # noqa: E402
 from baking import cpio, debs  # noqa: E402
 from machine import EMULATED_CPU, unpacked_kernel  # noqa: E402
-from lone import headers  # noqa: E402
+from lone import MUSL_GCC, headers  # noqa: E402
 
 CACHE = os.environ.get("CACHE", str(TOP / ".cache"))
 ENOUGH = 100
@@ -51,7 +51,7 @@ def make_parts(where, source):
     (where / "root").mkdir()
     subprocess.run(f"cpio -idm --quiet --nonmatching 'dev/*' < '{out}/initrd'", shell=True, cwd=where / "root", check=True)
     program = where / "init"
-    subprocess.run(["musl-gcc", "-static", "-O1", "-ffunction-sections", "-Wl,--gc-sections", "-I", TOP, "-isystem", headers(where),
+    subprocess.run([*MUSL_GCC, "-static", "-O1", "-ffunction-sections", "-Wl,--gc-sections", "-I", TOP, "-isystem", headers(where),
                     "-o", program, TOP / "tests/vm" / source], check=True)
     return where, unpacked_kernel(str(out / "vmlinuz"), str(where)), program
 

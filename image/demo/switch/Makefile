@@ -2,11 +2,11 @@
 #
 #	make -C image/demo/switch OUT=DIR [SANITIZE=1]	leaves DIR/switch
 #
-# Needs gcc, libslirp-dev and libglib2.0-dev (libslirp asks for it).
+# Needs GCC 16, libslirp-dev and libglib2.0-dev (libslirp asks for it).
 
 OUT ?= ../../../build/demo
 CC = gcc
-CFLAGS = -std=gnu11 -O2 -g -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Werror -D_GNU_SOURCE
+CFLAGS = -std=gnu23 -fzero-init-padding-bits=all -O2 -g -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Werror -D_GNU_SOURCE
 ifdef SANITIZE
 CFLAGS += -fsanitize=address,undefined -fno-sanitize-recover=undefined
 endif

@@ -21,7 +21,6 @@
 #ifndef SUPERVISOR_CHANGES_CHANGES_H
 #define SUPERVISOR_CHANGES_CHANGES_H
 
-#include <stdbool.h>
 #include <sys/un.h>
 
 #include "src/site/site.h"

@@ -91,7 +91,7 @@ static void revalidate(const char *record)
 }
 
 /* Each record is written at once, and so read whole, but for the last one that there is room for. */
-static _Noreturn void ask(int paths)
+[[noreturn]] static void ask(int paths)
 {
 	static char heard[HEARD_BYTES];
 	struct pollfd wait = {.fd = paths, .events = POLLIN};

@@ -224,7 +224,7 @@ static void report_gap(struct teller *t)
 /* Returns whether there was so much that more may be left. */
 static bool read_events(struct teller *t)
 {
-	static _Alignas(struct fanotify_event_metadata) char buffer[EVENTS_BYTES];
+	static alignas(struct fanotify_event_metadata) char buffer[EVENTS_BYTES];
 	const ssize_t bytes = read(t->events, buffer, sizeof(buffer));
 
 	if (bytes < 0 && errno != EAGAIN && errno != EINTR)

@@ -7,7 +7,7 @@
 /* More threads can crash between the watchdog's record and its reset. */
 #define SAME_CRASH_S 10
 
-_Static_assert(sizeof(struct faults_page) == 512, "a page is a sector");
+static_assert(sizeof(struct faults_page) == 512, "a page is a sector");
 
 void faults_check(struct faults_page *page)
 {

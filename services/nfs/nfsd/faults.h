@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_SERVICES_NFSD_FAULTS_H
 #define SUPERVISOR_SERVICES_NFSD_FAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define FAULTS_NODES	2

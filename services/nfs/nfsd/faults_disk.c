@@ -12,7 +12,7 @@
 #define BLOCK_BYTES 4096
 
 struct block {
-	_Alignas(BLOCK_BYTES) char others[BLOCK_BYTES - sizeof(struct faults_page)];
+	alignas(BLOCK_BYTES) char others[BLOCK_BYTES - sizeof(struct faults_page)];
 	struct faults_page page;
 };
 

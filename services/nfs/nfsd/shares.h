@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_NFSD_SHARES_H
 #define SUPERVISOR_SERVICES_NFSD_SHARES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "services/nfs/nfsd/exports.h"

@@ -61,7 +61,7 @@ int forget_listen(const char *site)
 }
 
 /* The first round needs no request: an earlier mount that was still in use has kept its cache. */
-static _Noreturn void serve(int listener, const char *directory)
+[[noreturn]] static void serve(int listener, const char *directory)
 {
 	bool failed = false;
 	char byte = 0;

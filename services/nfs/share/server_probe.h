@@ -9,7 +9,6 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_SERVER_PROBE_H
 #define SUPERVISOR_SERVICES_SHARE_SERVER_PROBE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

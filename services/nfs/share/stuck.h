@@ -15,7 +15,6 @@
 #define SUPERVISOR_SHARE_STUCK_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NFS_PORT 2049

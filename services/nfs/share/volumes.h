@@ -3,7 +3,6 @@
 #define SUPERVISOR_SERVICES_SHARE_VOLUMES_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 /*
  * Finds the volume in `cache` that has more than half of the room for all of them, in bytes or in

@@ -148,8 +148,8 @@ size_t visitor_write_probe(const struct visitor *visitor, uint8_t packet[VISITOR
 
 enum { VERSION = 1, HEAD_BYTES = 16, RECORD_BYTES = 52 };
 
-_Static_assert(HEAD_BYTES + VISITOR_LIST_MAX * RECORD_BYTES == VISITOR_MESSAGE_BYTES,
-	       "a full list is the longest message");
+static_assert(HEAD_BYTES + VISITOR_LIST_MAX * RECORD_BYTES == VISITOR_MESSAGE_BYTES,
+	      "a full list is the longest message");
 
 static const uint8_t magic[2] = {'S', 'V'};
 

@@ -14,7 +14,6 @@
 #define SUPERVISOR_SERVICES_ADDRESS_VISITOR_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #define SUPERVISOR_SERVICES_HETZNER_API_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct hetzner_api {

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_KERNEL_KMSG_H
 #define SUPERVISOR_SERVICES_KERNEL_KMSG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define KMSG_BYTES 8192 /* read(2) refuses a buffer that is smaller than the record */

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_NETWORK_LOCKOUT_H
 #define SUPERVISOR_SERVICES_NETWORK_LOCKOUT_H
 
-#include <stdbool.h>
-
 struct cluster;
 
 /* The reason, valid until the next call; NULL: none. `force` allows what may be right. */

@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_NETWORK_PATHS_H
 #define SUPERVISOR_SERVICES_NETWORK_PATHS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

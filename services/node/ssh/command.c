@@ -56,7 +56,7 @@ size_t command_split(char *line, char *word[COMMAND_WORDS + 1])
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 static const char *const present[] = {SHARE_PRESENT(NAME)}, *const past[] = {SHARE_PAST(NAME)};
-_Static_assert(COUNT(present) + COUNT(past) + 6 <= COMMAND_OWN, "they have room");
+static_assert(COUNT(present) + COUNT(past) + 6 <= COMMAND_OWN, "they have room");
 
 /* What the client's words ask for. */
 struct request {

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_SSH_COMMAND_H
 #define SUPERVISOR_SERVICES_SSH_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

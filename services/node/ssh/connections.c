@@ -1,7 +1,6 @@
 #include "services/node/ssh/connections.h"
 
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/wait.h>
 

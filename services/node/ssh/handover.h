@@ -7,8 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_SSH_HANDOVER_H
 #define SUPERVISOR_SERVICES_SSH_HANDOVER_H
 
-#include <stdbool.h>
-
 #define HANDOVER_COMMAND_BYTES 65536 /* with the NUL */
 
 struct handover {

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_SSH_SFTP_H
 #define SUPERVISOR_SERVICES_SSH_SFTP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,7 @@ void site_mode_restore(const char *directory)
 		log_warn("set the mode of %s back to %o", directory, SHARE_MODE);
 }
 
-static _Noreturn void watch(int events, const char *directory)
+[[noreturn]] static void watch(int events, const char *directory)
 {
 	char buffer[4096];
 

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_SSH_SSH_KEY_H
 #define SUPERVISOR_SERVICES_SSH_SSH_KEY_H
 
-#include <stdbool.h>
-
 #include "src/base/arena.h"
 #include "src/syntax/lines.h"
 

@@ -7,8 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_BACKUP_EXCLUDE_H
 #define SUPERVISOR_SERVICES_BACKUP_EXCLUDE_H
 
-#include <stdbool.h>
-
 /* The pattern for that path. `stars`: each * stays a wildcard. */
 char *exclude_pattern(const char *path, bool stars);
 bool exclude_matches(const char *list, const char *path);

@@ -45,7 +45,7 @@ struct server {
 	uint64_t held_ms, report_ms, recover_ms;
 };
 
-static _Noreturn void run_command(struct server *s, int client)
+[[noreturn]] static void run_command(struct server *s, int client)
 {
 	static void (*const task[])(struct worker_context *, const struct request *) = {
 		[ACTION_LIST] = request_list,	    [ACTION_NOW] = request_now,

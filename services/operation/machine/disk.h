@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_MACHINE_DISK_H
 #define SUPERVISOR_SERVICES_MACHINE_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "src/kernel/disks.h"

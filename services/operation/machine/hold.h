@@ -6,8 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_MACHINE_HOLD_H
 #define SUPERVISOR_SERVICES_MACHINE_HOLD_H
 
-#include <stdbool.h>
-
 /* In this boot. */
 bool hold_is_on(void);
 /* For the next boot. */

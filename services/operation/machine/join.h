@@ -5,8 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_MACHINE_JOIN_H
 #define SUPERVISOR_SERVICES_MACHINE_JOIN_H
 
-#include <stdbool.h>
-
 /* Writes the file boot.img from standard input, and stores the node's key and seed. */
 bool join_install(const char *disk_name, const char *checksum);
 /* Makes the partition "data", full of zeros: of the rest of the system disk, or of another disk. */

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_MACHINE_PROBE_H
 #define SUPERVISOR_SERVICES_MACHINE_PROBE_H
 
-#include <stdbool.h>
-
 /* `argument`: the three words after `machine probe`. False after a message. */
 bool probe_machines(const char *const *argument);
 

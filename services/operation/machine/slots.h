@@ -9,7 +9,6 @@
 #ifndef SUPERVISOR_SERVICES_MACHINE_SLOTS_H
 #define SUPERVISOR_SERVICES_MACHINE_SLOTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define IMAGE_ID_BYTES	  256

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_MOVE_IDENTITY_H
 #define SUPERVISOR_SERVICES_MOVE_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum move_side {

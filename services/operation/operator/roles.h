@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_OPERATOR_ROLES_H
 #define SUPERVISOR_SERVICES_OPERATOR_ROLES_H
 
-#include <stdbool.h>
-
 /* Each role includes the ones before it. No key has OPERATOR_NOBODY. */
 enum operator_role { OPERATOR_READ, OPERATOR_OPERATE, OPERATOR_ADMIN, OPERATOR_NOBODY };
 

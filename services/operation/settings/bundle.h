@@ -3,7 +3,6 @@
 #ifndef SERVICES_SETTINGS_BUNDLE_H
 #define SERVICES_SETTINGS_BUNDLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

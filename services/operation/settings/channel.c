@@ -13,7 +13,7 @@
 #define READ_BYTES    16384u
 #define MESSAGE_BYTES (HEAD_BYTES + CHANNEL_DATA_MAX + SEAL_BYTES)
 
-static const uint8_t magic[8] = "SVset\0\0\1";
+static const uint8_t magic[8] = {'S', 'V', 's', 'e', 't', 0, 0, 1};
 static const uint8_t key_context[] = "supervisor settings 1";
 
 static void put(uint8_t *at, uint64_t value, size_t bytes)

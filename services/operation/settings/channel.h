@@ -14,7 +14,6 @@
 #ifndef SERVICES_SETTINGS_CHANNEL_H
 #define SERVICES_SETTINGS_CHANNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

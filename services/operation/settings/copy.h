@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_SETTINGS_COPY_H
 #define SUPERVISOR_SERVICES_SETTINGS_COPY_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "src/syntax/difference.h"

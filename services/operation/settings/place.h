@@ -9,7 +9,6 @@
 #ifndef SERVICES_SETTINGS_PLACE_H
 #define SERVICES_SETTINGS_PLACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_UPDATES_PACKAGES_H
 #define SUPERVISOR_SERVICES_UPDATES_PACKAGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_UPDATES_VERSION_H
 #define SUPERVISOR_SERVICES_UPDATES_VERSION_H
 
-#include <stdbool.h>
-
 /* Takes any two strings. */
 bool version_is_older(const char *first, const char *second);
 

@@ -41,7 +41,7 @@ struct head {
 	char site[NAME_BYTES];
 	uint32_t bytes;
 };
-_Static_assert(sizeof(struct head) == 36, "the format of access-log-store.h");
+static_assert(sizeof(struct head) == 36, "the format of access-log-store.h");
 
 static enum store_result send_to(struct in_addr node, const struct head *head, const char *lines)
 {

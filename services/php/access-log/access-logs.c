@@ -118,7 +118,7 @@ static void follow_existing(struct logs *all)
 /* nginx closes a log that it has not used for some seconds. */
 static void follow_opened(struct logs *all, int changes)
 {
-	_Alignas(struct inotify_event) char events[4096];
+	alignas(struct inotify_event) char events[4096];
 
 	for (ssize_t n = 0; (n = read(changes, events, sizeof(events))) > 0;)
 		for (const char *at = events; !all->single && at < events + n;) {

@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_ACCESS_LOG_TRAFFIC_H
 #define SUPERVISOR_SERVICES_ACCESS_LOG_TRAFFIC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <time.h>

@@ -14,7 +14,6 @@
 #ifndef SUPERVISOR_SERVICES_LIMITS_METERS_H
 #define SUPERVISOR_SERVICES_LIMITS_METERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_LIMITS_MOUNT_USAGE_H
 #define SUPERVISOR_SERVICES_LIMITS_MOUNT_USAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -207,7 +207,7 @@ static const char *slice_name(const char *cgroup)
 /* A site that wakes has a new slice, and must not run without limits until the next reading. */
 static void limit_new_slices(const struct node *node)
 {
-	_Alignas(struct inotify_event) char events[4096];
+	alignas(struct inotify_event) char events[4096];
 	const ssize_t bytes = read(node->new_cgroups, events, sizeof(events));
 	struct stat slice;
 

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_TASKS_CRONTAB_H
 #define SUPERVISOR_SERVICES_TASKS_CRONTAB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_TASKS_RESULTS_H
 #define SUPERVISOR_SERVICES_TASKS_RESULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <time.h>

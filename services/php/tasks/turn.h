@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_TASKS_TURN_H
 #define SUPERVISOR_SERVICES_TASKS_TURN_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #define TURN_FILE ".cron"

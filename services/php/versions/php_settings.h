@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_VERSIONS_PHP_SETTINGS_H
 #define SUPERVISOR_SERVICES_VERSIONS_PHP_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "services/php/versions/version.h"
 
 /* Whether PHP has it, or may have it by an extension that is not known here. If not, *hint is what

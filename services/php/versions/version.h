@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_VERSIONS_VERSION_H
 #define SUPERVISOR_SERVICES_VERSIONS_VERSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "src/syntax/values.h"

@@ -19,7 +19,6 @@
 #ifndef SUPERVISOR_SERVICES_WAKE_PLAN_H
 #define SUPERVISOR_SERVICES_WAKE_PLAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

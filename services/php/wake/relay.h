@@ -3,7 +3,6 @@
 #define SUPERVISOR_SERVICES_WAKE_RELAY_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Whether a socket listens at that address. */

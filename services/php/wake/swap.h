@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_SERVICES_WAKE_SWAP_H
 #define SUPERVISOR_SERVICES_WAKE_SWAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum swap_state { SWAP_NONE, SWAP_HAS_ROOM, SWAP_FULL };

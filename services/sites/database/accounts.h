@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_ACCOUNTS_H
 #define SUPERVISOR_SERVICES_DATABASE_ACCOUNTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

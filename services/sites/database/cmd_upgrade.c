@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include "services/sites/database/dump.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/upgrade.h"
+#include "src/base/dirname.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/tree.h"

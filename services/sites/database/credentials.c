@@ -8,9 +8,9 @@
 
 #define HASH_BYTES 24 /* 32 letters of base64, without padding */
 
-_Static_assert(sodium_base64_ENCODED_LEN(HASH_BYTES, sodium_base64_VARIANT_URLSAFE_NO_PADDING) ==
-		       DATABASE_PASSWORD_BYTES,
-	       "a password has as many letters as its hash");
+static_assert(sodium_base64_ENCODED_LEN(HASH_BYTES, sodium_base64_VARIANT_URLSAFE_NO_PADDING) ==
+		      DATABASE_PASSWORD_BYTES,
+	      "a password has as many letters as its hash");
 
 #define LETTERS	     "abcdefghijklmnopqrstuvwxyz"
 #define DIGITS	     "0123456789"

@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_FOLDER_H
 #define SUPERVISOR_SERVICES_DATABASE_DUMP_FOLDER_H
 
-#include <stdbool.h>
 #include <time.h>
 
 /* Whether the night before `now` has no dump yet. */

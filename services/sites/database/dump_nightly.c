@@ -47,8 +47,8 @@ void nightly_add(struct nightly *nightly, const char *site, const char *database
 	}
 }
 
-static _Noreturn void dump(const struct nightly *nightly, const struct nightly_site *site,
-			   int messages)
+[[noreturn]] static void dump(const struct nightly *nightly, const struct nightly_site *site,
+			      int messages)
 {
 	setpgid(0, 0);
 	dup2(messages, 2);

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_NIGHTLY_H
 #define SUPERVISOR_SERVICES_DATABASE_DUMP_NIGHTLY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_DUMP_READER_H
 #define SUPERVISOR_SERVICES_DATABASE_DUMP_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -13,7 +13,6 @@
 #define SUPERVISOR_SERVICES_DATABASE_ERROR_LOG_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

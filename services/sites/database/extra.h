@@ -53,6 +53,6 @@ int extra_select(struct database *database, const char *name);
 void extra_await(const struct cluster_share *site, const struct database *own);
 
 /* The service database-extra@. */
-_Noreturn void extra_create_all(const char *socket);
+[[noreturn]] void extra_create_all(const char *socket);
 
 #endif

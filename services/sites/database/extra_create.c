@@ -158,7 +158,7 @@ static bool run_round(struct round *r, const char *socket, const struct cluster 
 	return good;
 }
 
-_Noreturn void extra_create_all(const char *socket)
+[[noreturn]] void extra_create_all(const char *socket)
 {
 	const bool stood_by = worker_gate() >= 0;
 	struct worker_context context;

@@ -1,9 +1,9 @@
 #include "services/sites/database/facts.h"
 
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/dirname.h"
 #include "src/base/log.h"
 
 /* A site may ask this too. */

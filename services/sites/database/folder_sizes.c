@@ -159,7 +159,7 @@ static void apply_event(struct folder_size *folder, const struct inotify_event *
 /* One read, so one stat(2) of a file covers all of its events. */
 static void measure_changed(struct folder_size *folder, size_t count)
 {
-	static _Alignas(struct inotify_event) char buffer[1 << 20];
+	static alignas(struct inotify_event) char buffer[1 << 20];
 	static uint64_t batch;
 	const ssize_t length = events < 0 ? 0 : read(events, buffer, sizeof(buffer));
 

@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_FOLDER_SIZES_H
 #define SUPERVISOR_SERVICES_DATABASE_FOLDER_SIZES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

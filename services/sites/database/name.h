@@ -9,7 +9,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_NAME_H
 #define SUPERVISOR_SERVICES_DATABASE_NAME_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "services/sites/database/client.h"

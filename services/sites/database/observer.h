@@ -6,8 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_OBSERVER_H
 #define SUPERVISOR_SERVICES_DATABASE_OBSERVER_H
 
-#include <stdbool.h>
-
 /*
  * A pipe for a server's standard error. It keeps writes apart (error_log.h), and holds only one.
  * So the server cannot end, and have its reader killed, before the reader has acted on a message

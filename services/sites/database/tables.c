@@ -256,7 +256,7 @@ bool tables_have_new_partitions(const char *directory, time_t since)
 	       tree_close(top, tree_walk_below(top, "files", 0, &since, find_partitions)) != 0;
 }
 
-_Noreturn void tables_maintain(const char *socket, const char *directory)
+[[noreturn]] void tables_maintain(const char *socket, const char *directory)
 {
 	const bool stood_by = worker_gate() >= 0;
 

@@ -6,13 +6,12 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_TABLES_H
 #define SUPERVISOR_SERVICES_DATABASE_TABLES_H
 
-#include <stdbool.h>
 #include <time.h>
 
 /* Whether a partitioned table was created or altered at `since` or later. True if that cannot be told. */
 bool tables_have_new_partitions(const char *directory, time_t since);
 
 /* `directory`: of the server's files. Never returns: a signal ends it. */
-_Noreturn void tables_maintain(const char *socket, const char *directory);
+[[noreturn]] void tables_maintain(const char *socket, const char *directory);
 
 #endif

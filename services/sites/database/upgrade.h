@@ -15,7 +15,6 @@
 #ifndef SUPERVISOR_SERVICES_DATABASE_UPGRADE_H
 #define SUPERVISOR_SERVICES_DATABASE_UPGRADE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_SERVICES_IMPORT_HTACCESS_H
 #define SUPERVISOR_SERVICES_IMPORT_HTACCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "src/base/arena.h"

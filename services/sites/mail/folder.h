@@ -11,7 +11,6 @@
 #define SUPERVISOR_SERVICES_MAIL_FOLDER_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

@@ -96,8 +96,8 @@ static int open_queue(const struct mailer *mailer, const struct site *site, stru
 	return -1;
 }
 
-static _Noreturn void run_turn(struct turn *turn, int root, bool requested, int folder,
-			       int report_pipe)
+[[noreturn]] static void run_turn(struct turn *turn, int root, bool requested, int folder,
+				  int report_pipe)
 {
 	const char *site = turn->site->name;
 	const int request = requested ? request_open(root, site) : -1;

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_MAIL_QUEUE_H
 #define SUPERVISOR_SERVICES_MAIL_QUEUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "services/sites/mail/folder.h"

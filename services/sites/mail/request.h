@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_SERVICES_MAIL_REQUEST_H
 #define SUPERVISOR_SERVICES_MAIL_REQUEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define REQUEST_FOLDER ".mail-requests"

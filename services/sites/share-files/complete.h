@@ -14,8 +14,6 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_COMPLETE_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_COMPLETE_H
 
-#include <stdbool.h>
-
 #include "src/site/tree_copy.h"
 #include "src/worker/worker.h"
 

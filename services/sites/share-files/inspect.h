@@ -5,8 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_INSPECT_H
 
-#include <stdbool.h>
-
 #include "src/base/tree.h"
 
 struct inspection {

@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_OLD_SESSIONS_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_OLD_SESSIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <time.h>

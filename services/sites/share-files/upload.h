@@ -13,7 +13,6 @@
 #ifndef SUPERVISOR_SERVICES_SHARE_FILES_UPLOAD_H
 #define SUPERVISOR_SERVICES_SHARE_FILES_UPLOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -16,8 +16,6 @@
 #ifndef SUPERVISOR_SERVICES_DLM_RECOVERY_H
 #define SUPERVISOR_SERVICES_DLM_RECOVERY_H
 
-#include <stdbool.h>
-
 #define RECOVERY_BUSY_FACTOR 5
 
 struct recovery_sample {

@@ -9,7 +9,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_DATA_JUDGE_H
 #define SUPERVISOR_SERVICES_DRBD_DATA_JUDGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DATA_HEALTH_TEXT_BYTES 120

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_FENCE_DISK_H
 #define SUPERVISOR_SERVICES_DRBD_FENCE_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

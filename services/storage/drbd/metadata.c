@@ -2,7 +2,6 @@
 
 #include <endian.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -19,7 +18,7 @@
 
 /* Big-endian: struct meta_data_on_disk of drivers/block/drbd/drbd_main.c. */
 struct superblock {
-	_Alignas(DRBD_BLOCK_BYTES) uint64_t sectors;
+	alignas(DRBD_BLOCK_BYTES) uint64_t sectors;
 	uint32_t generations_and_flags[13], magic, metadata_sectors;
 	uint32_t log_sector, log_extents,
 		bitmap_sector; /* the sectors are negative: from this block */
@@ -90,7 +89,7 @@ int drbd_read_layout(int disk, struct drbd_layout *layout)
 
 int drbd_mark_block(int disk, const struct drbd_layout *layout, uint64_t block)
 {
-	static _Alignas(DRBD_BLOCK_BYTES) uint8_t page[DRBD_BLOCK_BYTES];
+	static alignas(DRBD_BLOCK_BYTES) uint8_t page[DRBD_BLOCK_BYTES];
 	const uint64_t byte = layout->bitmap_offset + block / 8;
 	const off_t at = (off_t)(byte - byte % sizeof(page));
 
@@ -104,7 +103,7 @@ int drbd_mark_block(int disk, const struct drbd_layout *layout, uint64_t block)
 /* Beyond `from_bytes` it writes zeros. */
 static bool copy(int disk, int64_t from, int64_t from_bytes, int64_t to, int64_t to_bytes)
 {
-	static _Alignas(DRBD_BLOCK_BYTES) uint8_t chunk[256 * DRBD_BLOCK_BYTES];
+	static alignas(DRBD_BLOCK_BYTES) uint8_t chunk[256 * DRBD_BLOCK_BYTES];
 
 	errno = EIO; /* of a short read or write */
 	for (int64_t done = 0; done < to_bytes; done += (int64_t)sizeof(chunk)) {

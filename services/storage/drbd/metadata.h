@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_METADATA_H
 #define SUPERVISOR_SERVICES_DRBD_METADATA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DRBD_BLOCK_BYTES 4096 /* for each bit of the bitmap */

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <glob.h>
-#include <libgen.h>
 #include <limits.h>
 #include <linux/blkpg.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/metadata.h"
+#include "src/base/dirname.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/subprocess.h"
@@ -75,7 +75,7 @@ static bool plan(const char *disk, struct growth *growth)
 	growth->start = attribute(folder, "start") * SECTOR_BYTES;
 	growth->old_bytes = attribute(folder, "size") * SECTOR_BYTES;
 	growth->new_bytes = end - growth->start;
-	snprintf(growth->disk, sizeof(growth->disk), "/dev/%s", basename(dirname(folder)));
+	snprintf(growth->disk, sizeof(growth->disk), "/dev%s", strrchr(dirname(folder), '/'));
 	return true;
 }
 
@@ -121,7 +121,7 @@ static bool tell_kernel(int disk, const struct growth *growth)
 /* The two headers then have different checksums of the entries. */
 static bool is_torn(int disk, const struct growth *growth)
 {
-	static _Alignas(SECTOR_BYTES) uint8_t first[SECTOR_BYTES], copy[SECTOR_BYTES];
+	static alignas(SECTOR_BYTES) uint8_t first[SECTOR_BYTES], copy[SECTOR_BYTES];
 
 	return pread(disk, first, SECTOR_BYTES, SECTOR_BYTES) == SECTOR_BYTES &&
 	       pread(disk, copy, SECTOR_BYTES, growth->disk_bytes - SECTOR_BYTES) == SECTOR_BYTES &&

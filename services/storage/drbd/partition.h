@@ -13,8 +13,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_PARTITION_H
 #define SUPERVISOR_SERVICES_DRBD_PARTITION_H
 
-#include <stdbool.h>
-
 /* `disk`: as the cluster file names it; may be NULL. */
 bool data_partition_can_grow(const char *disk);
 

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_PROC_H
 #define SUPERVISOR_SERVICES_DRBD_PROC_H
 
-#include <stdbool.h>
-
 bool drbd_proc_is_running(const char *drbd); /* writes are not suspended */
 bool drbd_proc_is_idle(const char *drbd);    /* and no request is open */
 

@@ -31,7 +31,7 @@
 #define BLOCK_BITS	   12
 #define CLUSTER_BITS_MOST  20
 
-static _Alignas(DRBD_BLOCK_BYTES) uint8_t buffer[READ_BLOCKS * DRBD_BLOCK_BYTES];
+static alignas(DRBD_BLOCK_BYTES) uint8_t buffer[READ_BLOCKS * DRBD_BLOCK_BYTES];
 
 static bool read_blocks(int disk, uint8_t *to, uint64_t first, size_t count)
 {

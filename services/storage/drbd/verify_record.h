@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_DRBD_VERIFY_RECORD_H
 #define SUPERVISOR_SERVICES_DRBD_VERIFY_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

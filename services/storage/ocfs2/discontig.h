@@ -12,8 +12,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_DISCONTIG_H
 #define SUPERVISOR_SERVICES_OCFS2_DISCONTIG_H
 
-#include <stdbool.h>
-
 #include "src/worker/worker.h"
 
 /* `directory` keeps the proof of rule 2. `on_disk`: the superblock has the flag. True: this node uses the feature. False: call it again

@@ -8,8 +8,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_FORMAT_H
 #define SUPERVISOR_SERVICES_OCFS2_FORMAT_H
 
-#include <stdbool.h>
-
 enum format_state {
 	FORMAT_UNREADABLE,  /* logged */
 	FORMAT_ABSENT,	    /* no OCFS2: the device is blank, or holds something else */

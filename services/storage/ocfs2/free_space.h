@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_FREE_SPACE_H
 #define SUPERVISOR_SERVICES_OCFS2_FREE_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "services/storage/ocfs2/superblock.h"

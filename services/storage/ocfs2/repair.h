@@ -10,8 +10,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_REPAIR_H
 #define SUPERVISOR_SERVICES_OCFS2_REPAIR_H
 
-#include <stdbool.h>
-
 #define FSCK	       "/usr/sbin/fsck.ocfs2"
 #define TUNEFS	       "/usr/sbin/tunefs.ocfs2"
 #define FSCK_CORRECTED 3 /* its exit codes up to that: nothing is left to correct */

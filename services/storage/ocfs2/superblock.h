@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 #define SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define OCFS2_BLOCK_BYTES 4096 /* and of a cluster, in the filesystems of all releases */
@@ -21,7 +20,7 @@
 enum superblock_owner { OWNER_CLUSTER, OWNER_UPGRADE, OWNER_REPAIR };
 
 struct ocfs2_block {
-	_Alignas(OCFS2_BLOCK_BYTES) uint8_t byte[OCFS2_BLOCK_BYTES];
+	alignas(OCFS2_BLOCK_BYTES) uint8_t byte[OCFS2_BLOCK_BYTES];
 };
 
 struct superblock {

@@ -1,7 +1,6 @@
 #include "services/storage/ocfs2/upgrade.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

@@ -114,7 +114,7 @@ static bool is_negative(uint32_t user)
 	return read_usage(user, &usage) == 0 && (usage.bytes < 0 || usage.files < 0);
 }
 
-static _Noreturn void watch(struct worker_context *context, const char *directory)
+[[noreturn]] static void watch(struct worker_context *context, const char *directory)
 {
 	static struct visits visits;
 	static bool was_negative[CLUSTER_SHARES_MAX];

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_QUOTA_RECOUNT_WALK_H
 #define SUPERVISOR_SERVICES_QUOTA_RECOUNT_WALK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

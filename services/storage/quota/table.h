@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_QUOTA_TABLE_H
 #define SUPERVISOR_SERVICES_QUOTA_TABLE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "services/storage/quota/limits.h"

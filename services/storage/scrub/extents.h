@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_SCRUB_EXTENTS_H
 #define SUPERVISOR_SERVICES_SCRUB_EXTENTS_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 enum extents { EXTENTS_SOUND, EXTENTS_SHARED, EXTENTS_DAMAGED };

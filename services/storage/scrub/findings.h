@@ -11,7 +11,6 @@
 #define SUPERVISOR_SERVICES_SCRUB_FINDINGS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <time.h>
 

@@ -6,8 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_CHALLENGE_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_CHALLENGE_H
 
-#include <stdbool.h>
-
 #include "services/web/certificates/pair.h"
 
 #define CHALLENGE_FOLDER      "challenge"

@@ -2,8 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_ORDER_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_ORDER_H
 
-#include <stdbool.h>
-
 #include "services/web/certificates/response.h"
 
 /* By a link of this name uacme starts this program, as its hook. */

@@ -6,7 +6,6 @@
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_PACE_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_PACE_H
 
-#include <stdbool.h>
 #include <time.h>
 
 /* When the next order may be made; 0: now. */

@@ -8,7 +8,6 @@
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_PAIR_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_PAIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <time.h>
 

@@ -12,7 +12,6 @@
 #define SUPERVISOR_SERVICES_CERTIFICATES_REACH_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "src/config/cluster.h"

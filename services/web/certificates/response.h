@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_RESPONSE_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_RESPONSE_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #include "src/site/site.h"

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVICES_HTTPS_PENDING_H
 #define SUPERVISOR_SERVICES_HTTPS_PENDING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_SERVICES_HTTPS_RELOAD_H
 #define SUPERVISOR_SERVICES_HTTPS_RELOAD_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Waits a few seconds for its end. Only an `urgent` one may cut off requests to make room for its

@@ -1,6 +1,5 @@
 #include "services/web/https/trial.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <unistd.h>
 

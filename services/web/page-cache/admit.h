@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_SERVICES_PAGE_CACHE_ADMIT_H
 #define SUPERVISOR_SERVICES_PAGE_CACHE_ADMIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

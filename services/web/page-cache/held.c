@@ -141,7 +141,7 @@ static void recount(const struct cluster *cluster)
 
 void held_update(const struct cluster *cluster)
 {
-	_Alignas(struct inotify_event) char events[4096];
+	alignas(struct inotify_event) char events[4096];
 
 	for (ssize_t n = 0; (n = read(changes, events, sizeof(events))) > 0;)
 		for (const char *at = events; at < events + n;) {

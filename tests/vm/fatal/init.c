@@ -10,7 +10,6 @@
 #define _GNU_SOURCE
 #include <glob.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 

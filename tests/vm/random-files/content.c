@@ -39,7 +39,7 @@ struct change {
 	off_t source_at;
 };
 
-static _Alignas(CLUSTER) uint8_t bytes[LENGTH_MAX], found[LENGTH_MAX], modelled[LENGTH_MAX];
+static alignas(CLUSTER) uint8_t bytes[LENGTH_MAX], found[LENGTH_MAX], modelled[LENGTH_MAX];
 static struct pair deleted[DELETED_MAX];
 static size_t deleted_count;
 

@@ -6,7 +6,6 @@
 #define SUPERVISOR_TESTS_VM_RANDOM_FILES_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -33,7 +32,7 @@ extern struct run run;
 /* main.c */
 void trace(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints the message and the last operations, and exits with 1. */
-_Noreturn void fault(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void fault(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Whether this error is a right result although the model would not give it. */
 bool is_refusal(int error);
 /* Short and printable. Four results are valid at a time. */
