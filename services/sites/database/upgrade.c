@@ -405,6 +405,12 @@ static bool change_own_tables(const char *place)
 	close(out);
 	bool good = true;
 	FILE *from = fdopen(said[0], "r");
+	if (!from) {
+		log_warn("read the client's messages");
+		close(said[0]);
+		client_ended_well(pid);
+		return false;
+	}
 	while (fgets(line, sizeof(line), from)) {
 		if (!is_error(line))
 			continue;

@@ -113,8 +113,9 @@ static int remember_term(uint32_t term)
 {
 	char path[PATH_MAX];
 	FILE *file = fopen(term_path(path), "we");
+	const bool written = file && fprintf(file, "%u\n", term) > 0;
 
-	if (file && fprintf(file, "%u\n", term) > 0 && fclose(file) == 0)
+	if (file && fclose(file) == 0 && written)
 		return 0;
 	log_warn("write %s", path);
 	return -1;
