@@ -194,7 +194,7 @@ class Cluster:
                              other.port, len(other.publics), self.leases, 0, other.operates) for other in self.nodes]
         return struct.pack("=IHHQQHHBB2x32s32s128s", MAGIC, SETUP, 0, node.setup, node.boot, node.index, len(self.nodes), self.leases,
                            len(node.tags), b"testing", secret or node.secret, node.tags) + \
-            struct.pack("=15I", self.grant_ms, self.grant_ms * 4 // 5, 250, 100, 300, 100, 300, 500, *[0] * 7) + \
+            struct.pack("=16I", self.grant_ms, self.grant_ms * 4 // 5, 250, 100, 300, 100, 300, 500, *[0] * 8) + \
             lease.ljust(72 * LEASES, b"\0") + b"".join(nodes)
 
     def configure(self, node):

@@ -5,7 +5,6 @@ a rebuild is in tests/vm/test_day_two.py.
 """
 
 import contextlib
-import importlib
 import pathlib
 import subprocess
 import time
@@ -21,11 +20,11 @@ KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "B" * 43
 
 
 @contextlib.contextmanager
-def rebuilt(folder):
+def rebuilt(client, folder):
     options = f"database = db\nbackup = {REPOSITORY}\nbackup-hour = {(time.gmtime().tm_hour + 12) % 24}\n"
     with Hosting(options, "") as h, peers.running(peers.rest_server(folder, f"{OUTSIDE}:8000")):
         (h.directory / "rest").symlink_to(folder)
-        backup, order = importlib.import_module("rebuild").Rebuild(REPOSITORY, h.directory, False), types.SimpleNamespace(top="")
+        backup, order = client.rebuild.Rebuild(REPOSITORY, h.directory, False), types.SimpleNamespace(top="")
         backup.complete(order)
         h.sites = order.sites.replace("nfs-a", "nfs").replace("nfs-b", "nfs")
         h.start()
@@ -43,7 +42,7 @@ def test_old_backups_and_todays_sites_and_keys_come_back_but_not_a_purged_custom
         monkeypatch.setenv(name, value)
     (tmp_path / "hosting/locks").mkdir(parents=True)
     subprocess.run(["tar", "-xf", pathlib.Path(__file__).with_name("released") / "backups-1.10.2.tar.gz", "-C", tmp_path / "hosting"], check=True)
-    with rebuilt(tmp_path) as h:
+    with rebuilt(client, tmp_path) as h:
         for site, page in ((A, "released"), (B, "neighbour")):
             h.run("restore", site, "--yes")
             h.serves(page, site)
@@ -64,7 +63,7 @@ def test_old_backups_and_todays_sites_and_keys_come_back_but_not_a_purged_custom
         h.run("site", "add", B, "suspended=empty", f"ssh-key={KEY}", "--yes")  # it gets no backup before the cluster is lost
         wait_in_settings(h, KEY)
 
-    with rebuilt(tmp_path) as h:
+    with rebuilt(client, tmp_path) as h:
         assert KEY in h.run("config")
         h.run("restore", A, "--yes")
         h.serves("today")
