@@ -129,9 +129,9 @@ def test_load_is_small(six):
     print(f"{rate:.0f} bytes a second, UDP payload")
     assert rate < 4500
     status = open(f"/proc/{six.nodes[0].process.pid}/status").read()
-    kib = int(status.split("VmRSS:")[1].split()[0])
-    print(f"{kib} KiB resident")
-    assert SANITIZED or kib <= 2048
+    kib = int(status.split("RssAnon:")[1].split()[0])  # the program's pages are shared by all its processes
+    print(f"{kib} KiB of its own")
+    assert SANITIZED or kib <= 1024
     assert six.nodes[0].progress["dropped"] == before["dropped"]
 
 

@@ -253,7 +253,8 @@ def test_a_restore_that_is_interrupted_while_it_drops_the_database_loses_no_row(
     with contextlib.ExitStack() as stack:
         with shop.open_transaction(), subprocess.Popen(shop.inside(shop.active(), "/init", "restore", A, shop.as_of, "--yes"),
                                                        stderr=subprocess.PIPE, start_new_session=True) as command:
-            wait_for("the drop", lambda: shop.sql("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DROP TABLE%posts`'"), 300)
+            wait_for("the drop", lambda: shop.sql("SELECT ID FROM information_schema.PROCESSLIST "
+                                                  "WHERE INFO LIKE 'DROP TABLE%`a_example`.`posts`' AND STATE LIKE 'Waiting%lock'"), 300)
             assert shop.get(A)[0] == 503 and shop.get(B) == (200, "neighbour")
             stack.enter_context(dead_node(shop)) if lost == "node" else os.killpg(command.pid, 9)
             command.communicate(timeout=300)  # the task has this pipe until it ends
