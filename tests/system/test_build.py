@@ -265,3 +265,12 @@ def test_every_package_is_listed_once_a_section():
     ]
     assert all(len(words) == 2 for words in lines)
     assert len(lines) == len({tuple(words) for words in lines})
+
+
+def test_an_older_gcc_is_refused_by_name(tmp_path):
+    (tmp_path / "gcc").write_text("#!/bin/sh\necho 15.2.0\n")
+    (tmp_path / "gcc").chmod(0o755)
+    result = subprocess.run([TOP / "build.sh"], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
+                            env={**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}", "BUILD": str(tmp_path / "build")})
+    assert result.returncode == 1
+    assert f"needs GCC 16 or later as the first gcc in PATH, found: 15.2.0 at {tmp_path}/gcc" in result.stderr
