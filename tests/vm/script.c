@@ -8,6 +8,9 @@
  *   /init resume DIRECTORY     reads half of the names, deletes all files, and reads on
  *   /init lock FILE            holds it locked, as an NFS server does (src/site/serving.h)
  */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
 #include <dirent.h>
 #include <stdlib.h>
 #include <sys/wait.h>
