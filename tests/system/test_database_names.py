@@ -102,3 +102,11 @@ def test_pages_learn_the_name_once(upgraded, tmp_path):
     follower = upgraded.worker("name", "name", "/run/share", NEW, str(USER))
     wait_for("it waits no more", lambda: "pause" in pathlib.Path(f"/proc/{follower.pid}/wchan").read_text())
     assert environment.read_text() == "DB_NAME=wiki_example\nDB_USER=wiki_example\n"
+
+    # The first command set the mode back, the name was found, and the restart ended that command.
+    environment.unlink()
+    published.write_text("wiki_example\n")
+    tmp_path.chmod(0)
+    follower = upgraded.worker("name", "name", "/run/share", NEW, str(USER))
+    wait_for("the name in a directory that locks all out", environment.exists)
+    assert follower.poll() is None and tmp_path.stat().st_mode & 0o777 == 0o750

@@ -1,6 +1,6 @@
 /*
  * Keeps the mode of a site's directory. 644 locks everyone out, 700 the web server, and 755 lets
- * other users in. Each login, command and task sets it back.
+ * other users in. Each login, command and task sets it back, and so does a start of the site.
  *
  * `rsync -a site/ HOST:.` and SFTP's `put -r` copy the mode of the client's folder to it. Neither
  * has an option that spares one directory, so during a transfer it is set back as soon as it changes.

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/node/ssh/site_mode.h"
 #include "services/sites/database/dump.h"
 #include "services/sites/database/extra.h"
 #include "src/base/log.h"
@@ -184,6 +185,10 @@ int name_follow(const char *share, const char *site, uid_t user)
 {
 	char name[DATABASE_NAME_BYTES];
 
+	/* Else the site's first command would do it, and be ended by the restart below. */
+	setfsuid(user);
+	site_mode_restore(share);
+	setfsuid(geteuid());
 	/* A site that deletes the file keeps its name, and cannot restart its pages again by that. */
 	const bool known = read_share_as(user, share, site, name) || read_environment(site, name);
 	if (!known) {
