@@ -75,7 +75,7 @@ def test_stacks_are_guarded():
     """Functions with an array compare the canary, big ones touch each page of their stack; some of the libraries' too."""
     code = run("objdump", "-d", "--no-show-raw-insn", BINARY).stdout
     assert code.count("%fs:0x28") > 500
-    assert len(re.findall(r"orq +\$0x0,\(%rsp\)", code)) > 20
+    assert len(re.findall(r"or[bq] +\$0x0,\(%rsp\)", code)) > 20
 
 
 @only_product
