@@ -80,6 +80,7 @@ static void set_up(void)
 	sv.changed = changed;
 	sv.settled = settled;
 	sv.renumbered = renumbered;
+	cluster_drain(&sv, false); /* an earlier input may have begun a shutdown */
 	supervise_settle(&sv);
 }
 
