@@ -78,7 +78,7 @@ else ifeq ($(VARIANT),fuzz)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer \
 	$(FIXED_PLACE)
 CC := clang-22
-CFLAGS := $(COMMON) -O1 $(SANITIZE) -fsanitize=fuzzer-no-link
+CFLAGS := $(COMMON) -O1 $(filter-out -no-pie,$(SANITIZE)) -fsanitize=fuzzer-no-link
 LINK := clang-22 $(SANITIZE)
 LIBS := -lcap -lseccomp -lsodium
 else

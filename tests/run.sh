@@ -465,6 +465,7 @@ run_fuzz() { # NAME
 
 stage_fuzz() {
 	local names
+	need_packages fuzz
 	names=$(basename -as .c tests/fuzz/fuzz_*.c)
 	if ! noted_step "building the fuzz targets" make_variant fuzz fuzz; then
 		report FAILED fuzz "does not build"
