@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import socket
 import statistics
 import subprocess
 import sys
@@ -97,6 +98,9 @@ def test_wordpress_gets_a_post_with_a_picture(hosting):
 
 
 def test_a_backup_continues_when_its_node_dies_and_a_person_is_told_once(hosting):
+    with socket.create_server((OPERATOR, 6667)):  # a site that has never connected out lacks one of the metrics
+        hosting.put({"out.php": f"<?php echo (int)(bool)fsockopen('{OPERATOR}', 6667);"})
+        wait_for("an outgoing connection", lambda: hosting.page("/out.php") == (200, "1"))
     for name in ("data1", "data2"):
         hosting.do("--node", name, "machine", "secrets", "-", input=hosting.do("--node", name, "machine", "secrets").stdout + peers.SECRETS)
     hosting.do("apply", "-", "--yes", input=f"mail-relay = {OPERATOR}\nnotify = ops@example.org\nmetrics-from = {OPERATOR}\n"
