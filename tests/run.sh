@@ -345,7 +345,8 @@ stage_asan() {
 		report FAILED asan "does not build"
 		return
 	fi
-	ASAN_OPTIONS=detect_leaks=0:log_path=$reports \
+	# The order of libraries is not checked, because a test preloads one.
+	ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0:log_path=$reports \
 		UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports run_pytest asan
 	if compgen -G "$reports.*" >/dev/null; then
 		rm -rf "$BUILD/test-results/asan" # a report names no test

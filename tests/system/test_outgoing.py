@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -15,7 +16,7 @@ import time
 import pytest
 
 from front import sites as plain_sites
-from supervised import BINARY, Supervised, source_of, wait_for
+from supervised import BINARY, SANITIZED, Supervised, shipped_service, source_of, wait_for
 from test_create import EXAMPLE, client, planned  # noqa: F401
 from test_firewall import pytestmark  # noqa: F401
 from test_https import Inside
@@ -43,7 +44,10 @@ def top(client):  # noqa: F811
 
 @contextlib.contextmanager
 def php_node(text, disk=""):
-    node = Supervised({"module@": NOTHING}, "%{outgoing}", namespace=True, extra=["--node=php1"], files={"cluster.conf": text})
+    services = {"module@": NOTHING}
+    if SANITIZED:  # Landlock forbids the dynamic loader, and the sanitizer needs more memory
+        services["outgoing"] = re.sub(r"(?m)^(paths-write|memory-max) .*", "", shipped_service("outgoing"))
+    node = Supervised(services, "%{outgoing}", namespace=True, extra=["--node=php1"], files={"cluster.conf": text})
     os.mkdir(node.path("stage"))
     node.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, node.path("stage"), "/bin/sh", "-c", WITH_DISK, str(disk)]
     with node, Inside(f"/proc/{node.main_pid()}/ns/net"):
@@ -86,7 +90,7 @@ def sends(user, address, port):
 
 
 def outgoing(node, *words):
-    command = ["nsenter", "--mount", f"--target={node.main_pid()}", BINARY, "outgoing", *words]
+    command = ["nsenter", "--mount", "--pid", f"--target={node.main_pid()}", BINARY, "outgoing", *words]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
