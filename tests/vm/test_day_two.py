@@ -151,8 +151,11 @@ def test_a_vandalised_site_at_its_quota_is_restored_and_no_client_sees_a_mixture
         hosting.do("lease", "move", address, node, code=None)
     hosting.put({"about.html": "theirs", "shell.php": """<?php require 'wp-load.php'; $wpdb->query('DELETE FROM wp_posts');
         $wpdb->query("UPDATE wp_users SET user_pass = ''"); array_map('unlink', glob('wp-content/uploads/*/*/*'));
-        for ($n = 0; @file_put_contents("junk$n", str_repeat('x', 1 << 20)) === 1 << 20; $n++); echo 'full';"""})
-    serves("/shell.php", "full")
+        echo 'done';""",
+                 # One MiB a request: on a slow host, no client waits for the whole quota.
+                 "fill.php": "<?php echo @file_put_contents('junk' . count(glob('junk*')), str_repeat('x', 1 << 20)) === 1 << 20 ? '' : 'full';"})
+    serves("/shell.php", "done")
+    wait_for("the quota", lambda: hosting.page("/fill.php") == (200, "full"), BOOT_S)
     serves("/about.html", "theirs")
     assert hosting.page("/first/")[0] == 404
     seen = []
