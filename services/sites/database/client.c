@@ -34,6 +34,10 @@ static int open_client(struct client *client, const char *option, const char *wh
 	if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 ||
 	    (client->pid = client_run(in[0], out[1], argument)) < 0) {
 		log_warn("start " CLIENT);
+		for (int end = 0; end < 2; end++) {
+			close(in[end]);
+			close(out[end]);
+		}
 		return -1;
 	}
 	signal(SIGPIPE, SIG_IGN); /* that it has ended is seen where it would answer */
