@@ -19,9 +19,11 @@ KNOWN = os.path.join(TOP, "tests/analyze.known")
 # The demo's switch needs libslirp.
 SLIRP = subprocess.run(["pkg-config", "--cflags", "slirp"], capture_output=True, text=True, check=False).stdout.split()
 FLAGS = ["-std=gnu23", "-D_GNU_SOURCE", "-I.", *SLIRP]
+# It takes each dup2() and each descriptor that lasts until the process ends for a leak.
+ANALYZER = ["-fanalyzer", "-Wno-analyzer-fd-leak", "-Wno-analyzer-fd-use-without-check"]
 TOOLS = {
     "clang-tidy": lambda file: ["clang-tidy-22", "--quiet", file, "--", *FLAGS],
-    "gcc": lambda file: ["gcc", *FLAGS, "-O1", "-fanalyzer", "-c", "-o", "/dev/null", file],
+    "gcc": lambda file: ["gcc", *FLAGS, "-O1", *ANALYZER, "-c", "-o", "/dev/null", file],
     "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", "-D_GNU_SOURCE", "-D__x86_64__",
                               "--template={file}:{line}:{column}: warning: {message} [{id}]", file],
 }
