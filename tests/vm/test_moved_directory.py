@@ -1,0 +1,57 @@
+"""One data node renames a directory that is in use on the other, as a restore does, or a site during its backup.
+
+The other node's kernel hit a BUG when it looked up the new name.
+"""
+
+import pathlib
+import re
+import shutil
+import time
+
+from nodes import TOP, UP_S, own_machines, wait_for
+
+BUSYBOX = "/usr/share/supervisor/site/busybox"
+# One shell for the whole test, so that its working directory stays in use.
+SHELL = f"""trap '. /data/b.example/step' USR1
+echo listening
+while :; do {BUSYBOX} sleep 1; done
+"""
+SERVICE = f"kind = daemon\nstart = {BUSYBOX} sh /usr/share/supervisor/site/shell\ncapabilities = all\n"
+PLACE = "/data/a.example/moved"
+NAMES = ("a/one", "b/one", "b/two", "b/three")
+
+
+class Shells:
+    def __init__(self, cluster):
+        self.cluster, self.steps = cluster, 0
+        folder = pathlib.Path(cluster.directory, "applied")
+        profile = pathlib.Path(TOP, "profiles/data.profile").read_text().replace("\nservices = ", "\nservices = shell ", 1)
+        for name, text in {"cluster.conf": cluster.cluster_file(), "services/shell.service": SERVICE, "profiles/data.profile": profile}.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text)
+        cluster.demo("apply", str(folder), timeout=UP_S)
+
+    def run(self, node, commands):
+        """The commands may set `result`."""
+        self.steps += 1
+        self.cluster.send(node, "b.example", {"step": f'result=; {commands}; echo "step {self.steps}: $? <$result>"\n'.encode()})
+        wait_for("the shell", lambda: "listening" in self.cluster.do(node, "log", "shell"))
+        self.cluster.do(node, "kill", "shell", "USR1")
+        found = wait_for(commands, lambda: re.search(rf"step {self.steps}: (\d+) <(.*)>", self.cluster.do(node, "log", "shell")) or time.sleep(1))
+        assert found[1] == "0", commands
+        return found[2].split()
+
+
+def test_a_directory_in_use_is_found_under_its_new_name_only():
+    with own_machines("moved", plain=True) as cluster:
+        cluster.make_site()
+        shutil.copy("/bin/busybox", cluster.site)
+        pathlib.Path(cluster.site, "shell").write_text(SHELL)
+        cluster.up()
+        shells = Shells(cluster)
+        shells.run("data1", f"{BUSYBOX} mkdir -p {PLACE}/a/one {PLACE}/b && cd {PLACE}/a/one")
+        look = f'for name in {" ".join(NAMES)}; do if [ -d {PLACE}/$name ]; then result="$result $name"; fi; done'
+        for old, new in zip(NAMES, (*NAMES[1:], NAMES[0])):
+            shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
+            assert shells.run("data1", look) == [new]
+        shells.run("data1", "cd /")
