@@ -1,6 +1,7 @@
 """One data node renames a directory that is in use on the other, as a restore does, or a site during its backup.
 
-The other node's kernel hit a BUG when it looked up the new name.
+The other node's kernel hit a BUG when it looked up the new name. Two lookups at once kept the directory in use for ever, so that the node
+crashed when it unmounted the filesystem.
 """
 
 import pathlib
@@ -54,4 +55,11 @@ def test_a_directory_in_use_is_found_under_its_new_name_only():
         for old, new in zip(NAMES, (*NAMES[1:], NAMES[0])):
             shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
             assert shells.run("data1", look) == [new]
+        at_once = "for copy in 1 2 3; do (until [ -d {0} ]; do :; done) & jobs=\"$jobs $!\"; done"
+        for old, new in (("a/one", "b/one"), ("b/one", "a/one")) * 4:
+            shells.run("data1", "jobs=; " + at_once.format(f"{PLACE}/{new}"))
+            shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
+            shells.run("data1", "wait $jobs")
         shells.run("data1", "cd /")
+        cluster.demo("stop", "data1")
+        assert "Busy inodes" not in cluster.console("data1")
