@@ -308,6 +308,29 @@ def test_a_site_that_has_left_and_cannot_start_raises_an_alarm(pair):
     wait_for("the site", lambda: one.get(site, "/page.txt") == (200, "text") and alarms() == [], 120)
 
 
+def test_a_pause_that_cannot_be_ended_raises_an_alarm(pair):
+    one, site = pair[0], "paused.example"
+
+    def alarms():
+        return [alarm["site"] for alarm in one.nodes["data1"].supervised.status("moves")["alarms"]]
+
+    def on_data_nodes(verb, service):
+        for node in ("data1", "data2"):
+            one.do(node, verb, service)
+
+    one.do("data1", "site", "add", site, "quota=", "rewrite=", "workers=1", "--yes")
+    one.put(site, {"page.txt": "text"})
+    on_data_nodes("stop", "moves")
+    one.do("data1", "handover", "pause", site, "1" * 32, "1")
+    on_data_nodes("stop", "settings-store")
+    try:
+        on_data_nodes("start", "moves")
+        wait_for("the alarm", lambda: alarms() == [site], 120)
+    finally:
+        on_data_nodes("start", "settings-store")
+    wait_for("the site", lambda: one.get(site, "/page.txt") == (200, "text") and alarms() == [], 120)
+
+
 class Author(threading.Thread):
     """Sends its posts to both clusters in turn, and notes which database has saved each."""
 
