@@ -4,7 +4,7 @@
     tests/analyze.py [FILE.c...]      all of the program's, or these
 
 What they find and tests/analyze.known does not explain fails; so does an explanation of what is not found any more, if all
-files were looked at. Several minutes on two processors: ./build.sh test analyze, not part of the other tests.
+files were looked at. A quarter of an hour on two processors: ./build.sh test analyze, not part of the other tests.
 """
 
 import concurrent.futures
@@ -21,11 +21,12 @@ SLIRP = subprocess.run(["pkg-config", "--cflags", "slirp"], capture_output=True,
 FLAGS = ["-std=gnu23", "-D_GNU_SOURCE", "-I.", *SLIRP]
 # It takes each dup2() and each descriptor that lasts until the process ends for a leak.
 ANALYZER = ["-fanalyzer", "-Wno-analyzer-fd-leak", "-Wno-analyzer-fd-use-without-check"]
+NORETURN = "-D_Noreturn=__attribute__((noreturn))"  # cppcheck ignores the keyword, and would go on after fatal()
 TOOLS = {
     "clang-tidy": lambda file: ["clang-tidy-22", "--quiet", file, "--", *FLAGS],
     "gcc": lambda file: ["gcc", *FLAGS, "-O1", *ANALYZER, "-c", "-o", "/dev/null", file],
     "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", "-D_GNU_SOURCE", "-D__x86_64__",
-                              "--template={file}:{line}:{column}: warning: {message} [{id}]", file],
+                              NORETURN, "--template={file}:{line}:{column}: warning: {message} [{id}]", file],
 }
 FINDING = re.compile(r"^([^\s:]+):(\d+):\d+: (?:fatal )?(?:warning|error): (.*) \[([^],]+)[^]]*\]$")
 NO_FINDING = {"unmatchedSuppression", "missingInclude", "missingIncludeSystem", "toomanyconfigs"}
