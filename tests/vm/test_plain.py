@@ -1,5 +1,6 @@
 """A cluster without the settings of `cluster create`, as older releases made it: lighttpd alone, php-cgi, no tunnel, no resting sites."""
 
+import contextlib
 import select
 import socket
 import time
@@ -60,6 +61,15 @@ def test_a_remounted_site_is_seen_by_the_running_lighttpd(plain):
     assert plain.service("web1", "lighttpd")["pid"] == pid
 
 
+@contextlib.contextmanager
+def suspended(cluster, node, service):
+    cluster.do(node, "kill", service, "STOP")
+    try:
+        yield
+    finally:
+        cluster.do(node, "kill", service, "CONT")
+
+
 def test_a_file_is_closed_while_lighttpd_waits_for_another_sites_server(plain):
     """The lighttpd with the old settings then took clients for ever."""
     apply(plain, plain.cluster_file() + SITE)
@@ -74,7 +84,8 @@ def test_a_file_is_closed_while_lighttpd_waits_for_another_sites_server(plain):
         return [copy for copy in plain.workers("web1", "lighttpd") if not plain.process_status("web1", copy)["State"].startswith("Z")]
 
     wait_for("the end of earlier reloads", lambda: not copies())
-    with socket.create_connection(("127.0.0.1", plain.port)) as client:
+    # share@ would end the wait after eleven seconds, and a slow host needs longer to apply the file.
+    with socket.create_connection(("127.0.0.1", plain.port)) as client, suspended(plain, "web1", "share@b.example"):
         plain.demo("cut", "web1", "data2")
         client.sendall(b"GET /never-seen.txt HTTP/1.0\r\nHost: b.example\r\n\r\n")
         wait_for("lighttpd waits", lambda: status("State").startswith("D") or select.select([client], [], [], 0)[0])
