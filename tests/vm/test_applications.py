@@ -20,10 +20,16 @@ from wiki import picture  # noqa: E402
 PATIENCE_S = 600  # an installer makes all tables in one page
 BLOG = "wordpress.example"
 SLOW_PAGE = b"<?php if (!file_exists('began')) { file_put_contents('began', 'yes'); sleep(999); } echo 'repeated';"
+# WordPress shows one text for all failures of the database, unless the site has this file.
+DB_ERROR = b"""<?php http_response_code(500);
+$first = array_intersect(['require_wp_db', 'wp_set_wpdb_vars'], array_column(debug_backtrace(), 'function'));
+$link = $GLOBALS['wpdb']->dbh ?? null;
+echo $first ? 'first login' : 'later', ': error ', $link ? mysqli_errno($link) : mysqli_connect_errno();"""
+GONE_DURING_LOGIN = b"first login: error 2006"  # WordPress does not repeat it. A refused connection is 2002.
 
 
 def writes_while_machines_die(cluster, writer, measured, reconnects):
-    """`reconnects`: a page whose database server is gone asks the next one. Else it fails, as a page does whose own machine dies."""
+    """`reconnects`: a page that has logged in to the lost database server asks the next one. Else it fails, as if its own machine had died."""
     posts = []
 
     def publish(title):
@@ -40,7 +46,8 @@ def writes_while_machines_die(cluster, writer, measured, reconnects):
             reader.reads_on()
         measured(f"without {node}: longest page, s; failed", (round(reader.longest, 1), len(reader.bad)))
         assert all(begun < killed for begun, _, _ in reader.bad), reader.bad
-        assert not (reader.bad and reconnects and node.startswith("data")), reader.bad
+        if reconnects and node.startswith("data"):
+            assert all(body == GONE_DURING_LOGIN for _, _, body in reader.bad), reader.bad
         publish(f"without-{node}")
         cluster.demo("start", node)
         cluster.wait_home(PATIENCE_S)
@@ -90,6 +97,7 @@ def test_wordpress(measured):
             pids = {node: service["pid"] for node in of_role("php") for service in cluster.status(node)["services"]
                     if service["name"] == f"php-cgi@{site}" and service["pid"]}
             assert {cluster.process_status(node, pid)["Name"] for node, pid in pids.items()} == {f"php-fpm{version}"}
+        cluster.send("data1", BLOG, {"wordpress/wp-content/db-error.php": DB_ERROR})
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
         sleeps_while_machines_die(cluster, writer)
 
