@@ -207,7 +207,7 @@ def test_a_filesystem_with_an_error_in_it_is_written_to_by_the_other_machine_unt
     in_use = cluster.ctl("data2", "start", "ocfs2-check")
     assert in_use.code == 1 and "is it mounted?" in in_use.err
     assert "1. drain data1" in cluster.demo("client", "cluster", "repair", code=1).stderr
-    assert "[CHAIN_LINK_MAGIC]" in cluster.demo("client", "cluster", "repair", "--yes", timeout=UP_S).stderr
+    assert "rebuilt the block group" in cluster.demo("client", "cluster", "repair", "--yes", timeout=UP_S).stderr
     whole_again(cluster, before)
     cluster.send("data1", "a.example", many)
     assert makes_directory(cluster, 77)

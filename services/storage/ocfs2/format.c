@@ -22,7 +22,7 @@ static enum format_state state_of_root(int fd, uint64_t root)
 {
 	struct ocfs2_block block;
 
-	if (ocfs2_read_block(fd, root, "INODE01", &block) < 0)
+	if (ocfs2_read_block(fd, root, INODE_SIGNATURE, &block) < 0)
 		return errno == EUCLEAN ? FORMAT_UNFINISHED : FORMAT_UNREADABLE;
 	const unsigned links = block.byte[LINKS_AT] | (unsigned)block.byte[LINKS_AT + 1] << 8;
 	return links > NEW_ROOT_LINKS ? FORMAT_MISLABELLED : FORMAT_UNFINISHED;

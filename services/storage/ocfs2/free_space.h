@@ -17,5 +17,9 @@
  * a lock, one block for each 126 MiB, and stops when it has found enough.
  */
 int free_space_is_fragmented(int device, const struct superblock *super, bool was);
+/* One bit for each block, set if it is used. The caller frees it. NULL with errno. */
+uint8_t *free_space_load(int device, const struct superblock *super);
+/* Writes what has changed. It leaves the counts of free blocks to fsck.ocfs2. 0, or -1 with errno. */
+int free_space_store(int device, const struct superblock *super, const uint8_t *used);
 
 #endif

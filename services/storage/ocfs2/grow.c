@@ -1,13 +1,11 @@
 #include "services/storage/ocfs2/grow.h"
 
-#include <endian.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include "services/storage/ocfs2/superblock.h"
+#include "services/storage/ocfs2/group.h"
 
 #define OCFS2_MAGIC    0x7461636f
 #define GROUP_CLUSTERS 32256
@@ -26,17 +24,9 @@ struct new_group {
 #define GROUP_EXTEND _IOW('o', 1, int)
 #define GROUP_ADD    _IOW('o', 2, struct new_group)
 
-/* fs/ocfs2/ocfs2_fs.h. Little-endian. */
-struct descriptor {
-	char signature[8];
-	uint16_t bitmap_bytes, bits, free_bits, chain;
-	uint32_t generation, longest_free;
-	uint64_t next, parent, block, check, reserved;
-};
-
 static void take(struct ocfs2_block *block, struct new_group *group, uint64_t bit)
 {
-	block->byte[sizeof(struct descriptor) + bit / 8] |= (uint8_t)(1 << bit % 8);
+	setbit(block->byte + GROUP_BITMAP_AT, bit);
 	group->free--;
 }
 
@@ -48,26 +38,21 @@ static int add_group(int device, int folder, const struct superblock *super, uin
 				  .clusters = clusters,
 				  .free = clusters,
 				  .chain = (uint16_t)(first / GROUP_CLUSTERS % CHAINS)};
-	struct ocfs2_block block;
-	struct descriptor model;
+	struct ocfs2_block model, block = {GROUP_SIGNATURE};
 
-	if (ocfs2_read_block(device, super->first_bitmap, "GROUP01", &block) < 0)
+	if (ocfs2_read_block(device, super->first_bitmap, GROUP_SIGNATURE, &model) < 0)
 		return -1;
-	memcpy(&model, &block, sizeof(model));
-	block = (struct ocfs2_block){0};
 	take(&block, &group, 0);
 	for (uint64_t i = 0, copy = FIRST_COPY; super->copies && i < COPIES; i++, copy *= 4)
 		if (copy >= first && copy < first + clusters)
 			take(&block, &group, copy - first);
-	const struct descriptor own = {.signature = "GROUP01",
-				       .bitmap_bytes = model.bitmap_bytes,
-				       .bits = htole16((uint16_t)clusters),
-				       .free_bits = htole16((uint16_t)group.free),
-				       .chain = htole16(group.chain),
-				       .generation = model.generation,
-				       .parent = model.parent,
-				       .block = htole64(first)};
-	memcpy(&block, &own, sizeof(own));
+	ocfs2_set(&block, GROUP_SIZE_AT, 2, ocfs2_get(&model, GROUP_SIZE_AT, 2));
+	ocfs2_set(&block, GROUP_BITS_AT, 2, clusters);
+	ocfs2_set(&block, GROUP_FREE_AT, 2, group.free);
+	ocfs2_set(&block, GROUP_CHAIN_AT, 2, group.chain);
+	ocfs2_set(&block, GROUP_GENERATION_AT, 4, super->generation);
+	ocfs2_set(&block, GROUP_PARENT_AT, 8, ocfs2_get(&model, GROUP_PARENT_AT, 8));
+	ocfs2_set(&block, GROUP_SELF_AT, 8, first);
 	if (ocfs2_write_block(device, first, &block) < 0)
 		return -1;
 	return ioctl(folder, GROUP_ADD, &group);

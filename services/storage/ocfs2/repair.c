@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/storage/ocfs2/chains.h"
 #include "services/storage/ocfs2/superblock.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -26,7 +27,14 @@
 #define SIGNATURE_AT  16
 #define SIGNATURE     "DIRTRL1"
 
+/* Between these lines it checks the chains. It prints no name of a file before the second. */
+#define CHAINS_BEGIN "Pass 0b: "
+#define CHAINS_END   "Pass 1: "
+#define ABORT	     "\033"
+
 struct dialogue {
+	const char *device;
+	enum { BEFORE_CHAINS, IN_CHAINS, PAST_CHAINS, ABORTED } stage;
 	int from, to;
 	unsigned long corrections;
 	char line[2 * PATH_MAX];
@@ -40,14 +48,30 @@ static bool line_ends_with(const struct dialogue *d, const char *end)
 	return d->length >= length && memcmp(d->line + d->length - length, end, length) == 0;
 }
 
+static bool line_starts_with(const struct dialogue *d, const char *start)
+{
+	return d->length >= strlen(start) && memcmp(d->line, start, strlen(start)) == 0;
+}
+
+static void end_line(struct dialogue *d)
+{
+	if (d->stage == BEFORE_CHAINS && line_starts_with(d, CHAINS_BEGIN))
+		d->stage = IN_CHAINS;
+	if (d->stage == IN_CHAINS && line_starts_with(d, CHAINS_END))
+		d->stage = PAST_CHAINS;
+	d->length = 0;
+}
+
 /* A question ends with its default, and is the last output until one byte is read. */
 static void answer(struct dialogue *d)
 {
 	if (!line_ends_with(d, " <y> ") && !line_ends_with(d, " <n> "))
 		return;
-	const bool declined = strncmp(d->line, DECLINED, strlen(DECLINED)) == 0;
+	if (d->stage == IN_CHAINS)
+		d->stage = chains_are_whole(d->device) ? PAST_CHAINS : ABORTED;
+	const bool declined = line_starts_with(d, DECLINED);
 	d->corrections += !declined;
-	if (write(d->to, declined ? "n" : "y", 1) != 1)
+	if (write(d->to, d->stage == ABORTED ? ABORT : declined ? "n" : "y", 1) != 1)
 		log_warn("answer " FSCK);
 }
 
@@ -60,7 +84,7 @@ static void converse(struct dialogue *d)
 		fflush(stdout);
 		for (ssize_t i = 0; i < got; i++) {
 			if (chunk[i] == '\n' || d->length == sizeof(d->line))
-				d->length = 0;
+				end_line(d);
 			if (chunk[i] != '\n')
 				d->line[d->length++] = chunk[i];
 		}
@@ -102,11 +126,14 @@ static unsigned long follow_errors(const char *device, int fd)
 	return corrections;
 }
 
-/* -F: it knows nothing of our lock manager, and asks whether really nobody has it mounted. */
+/*
+ * Its exit code, or -1 if the repair cannot go on.
+ * -F: it knows nothing of our lock manager, and asks whether really nobody has it mounted.
+ */
 static int fsck(const char *device, const char *options, unsigned long *corrections)
 {
 	const char *const argv[] = {FSCK, options, device, NULL};
-	struct dialogue d = {0};
+	struct dialogue d = {.device = device};
 	const int errors = open("/run", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	int input[2];
 	pid_t pid;
@@ -126,6 +153,11 @@ static int fsck(const char *device, const char *options, unsigned long *correcti
 	close(input[1]);
 	const int code = subprocess_wait(pid);
 	*corrections = d.corrections + follow_errors(device, errors);
+	if (d.stage == ABORTED && !chains_restore(device)) {
+		log_warnx("an allocator is beyond repair. Export the sites, or create the cluster "
+			  "from its backup");
+		return -1;
+	}
 	return code;
 }
 
@@ -163,6 +195,8 @@ static bool check_until_clean(const char *device)
 		code = fsck(device, "-fF", &corrections);
 		if (code == 0 && corrections == 0)
 			return true;
+		if (code < 0)
+			return false;
 		if (code >= KILLED && superblock_load(device, &super) && super.reflinks &&
 		    !remove_reflinks(device))
 			return false;

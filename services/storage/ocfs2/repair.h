@@ -1,7 +1,8 @@
 /*
  * The full check and repair of a filesystem that no node has mounted.
  *
- * 1. fsck.ocfs2 runs until it finds nothing.
+ * 1. fsck.ocfs2 runs until it finds nothing. It is interrupted before it can drop a block group
+ *    (chains.h).
  * 2. It aborts on some reflinks of earlier releases. Only then does tunefs.ocfs2 remove all
  *    reflinks, because that allocates from bitmaps that are not yet checked.
  * 3. From then on, the disk is marked as OWNER_REPAIR. After a power cut it cannot be mounted until

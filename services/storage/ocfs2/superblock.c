@@ -10,6 +10,7 @@
 #include "src/kernel/blank.h"
 
 #define CLUSTERS_AT	   0x14
+#define GENERATION_AT	   0x60
 #define COMPAT_AT	   0xdc
 #define INCOMPAT_AT	   0xe0
 #define RO_COMPAT_AT	   0xe4
@@ -49,17 +50,28 @@ int ocfs2_write_block(int device, uint64_t number, const struct ocfs2_block *blo
 	return fdatasync(device);
 }
 
-static uint32_t number_at(const struct ocfs2_block *block, size_t at)
+uint64_t ocfs2_get(const struct ocfs2_block *block, size_t at, size_t bytes)
 {
-	uint32_t number;
+	uint64_t value = 0;
 
-	memcpy(&number, block->byte + at, sizeof(number));
-	return le32toh(number);
+	memcpy(&value, block->byte + at, bytes);
+	return le64toh(value);
+}
+
+void ocfs2_set(struct ocfs2_block *block, size_t at, size_t bytes, uint64_t value)
+{
+	value = htole64(value);
+	memcpy(block->byte + at, &value, bytes);
+}
+
+uint64_t superblock_blocks(const struct superblock *super)
+{
+	return (uint64_t)super->bytes / OCFS2_BLOCK_BYTES;
 }
 
 static enum superblock_owner owner_of(const struct ocfs2_block *block)
 {
-	if (!(number_at(block, INCOMPAT_AT) & INCOMPAT_LOCAL))
+	if (!(ocfs2_get(block, INCOMPAT_AT, 4) & INCOMPAT_LOCAL))
 		return OWNER_CLUSTER;
 	return memcmp(block->byte + LABEL_AT, REPAIR_LABEL, sizeof(REPAIR_LABEL)) == 0
 		       ? OWNER_REPAIR
@@ -76,25 +88,25 @@ int superblock_read(int device, struct superblock *super)
 		.owner = owner_of(&block),
 		.formatting =
 			memcmp(block.byte + LABEL_AT, FORMAT_LABEL, sizeof(FORMAT_LABEL)) == 0,
-		.reflinks = number_at(&block, INCOMPAT_AT) & INCOMPAT_REFCOUNT,
-		.quotas = number_at(&block, RO_COMPAT_AT) & RO_COMPAT_QUOTAS,
-		.copies = number_at(&block, COMPAT_AT) & COMPAT_COPIES,
-		.discontiguous = number_at(&block, INCOMPAT_AT) & INCOMPAT_DISCONTIG,
-		.bytes = (int64_t)number_at(&block, CLUSTERS_AT) * OCFS2_BLOCK_BYTES,
-		.root = number_at(&block, ROOT_AT),
-		.first_bitmap = number_at(&block, FIRST_BITMAP_AT),
+		.reflinks = ocfs2_get(&block, INCOMPAT_AT, 4) & INCOMPAT_REFCOUNT,
+		.quotas = ocfs2_get(&block, RO_COMPAT_AT, 4) & RO_COMPAT_QUOTAS,
+		.copies = ocfs2_get(&block, COMPAT_AT, 4) & COMPAT_COPIES,
+		.discontiguous = ocfs2_get(&block, INCOMPAT_AT, 4) & INCOMPAT_DISCONTIG,
+		.bytes = (int64_t)ocfs2_get(&block, CLUSTERS_AT, 4) * OCFS2_BLOCK_BYTES,
+		.generation = (uint32_t)ocfs2_get(&block, GENERATION_AT, 4),
+		.root = ocfs2_get(&block, ROOT_AT, 4),
+		.first_bitmap = ocfs2_get(&block, FIRST_BITMAP_AT, 4),
 	};
 	return 0;
 }
 
 int superblock_set_clusters(int device, uint32_t clusters)
 {
-	const uint32_t number = htole32(clusters);
 	struct ocfs2_block block;
 
 	if (ocfs2_read_block(device, SUPER_AT / OCFS2_BLOCK_BYTES, SUPER_SIGNATURE, &block) < 0)
 		return -1;
-	memcpy(block.byte + CLUSTERS_AT, &number, sizeof(number));
+	ocfs2_set(&block, CLUSTERS_AT, 4, clusters);
 	return ocfs2_write_block(device, SUPER_AT / OCFS2_BLOCK_BYTES, &block);
 }
 
@@ -118,10 +130,9 @@ static bool set_owner_at(int fd, int64_t at, enum superblock_owner owner)
 
 	if (ocfs2_read_block(fd, number, SUPER_SIGNATURE, &block) < 0)
 		return at != SUPER_AT && errno == EUCLEAN; /* no copy here */
-	const uint32_t incompat =
-		htole32((number_at(&block, INCOMPAT_AT) & ~(INCOMPAT_LOCAL | INCOMPAT_STACK)) |
-			(owner == OWNER_CLUSTER ? INCOMPAT_STACK : INCOMPAT_LOCAL));
-	memcpy(block.byte + INCOMPAT_AT, &incompat, sizeof(incompat));
+	ocfs2_set(&block, INCOMPAT_AT, 4,
+		  (ocfs2_get(&block, INCOMPAT_AT, 4) & ~(INCOMPAT_LOCAL | INCOMPAT_STACK)) |
+			  (owner == OWNER_CLUSTER ? INCOMPAT_STACK : INCOMPAT_LOCAL));
 	strncpy((char *)block.byte + LABEL_AT, owner == OWNER_REPAIR ? REPAIR_LABEL : SUPER_LABEL,
 		LABEL_BYTES);
 	return ocfs2_write_block(fd, number, &block) == 0;

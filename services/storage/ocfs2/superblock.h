@@ -2,12 +2,14 @@
 #ifndef SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 #define SUPERVISOR_SERVICES_OCFS2_SUPERBLOCK_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #define OCFS2_BLOCK_BYTES 4096 /* and of a cluster, in the filesystems of all releases */
 
 #define SUPER_AT	8192
 #define SUPER_SIGNATURE "OCFSV2"
+#define INODE_SIGNATURE "INODE01"
 #define SUPER_LABEL	"shared"
 #define FORMAT_LABEL	"formatting" /* format.h */
 /* Any four letters but o2cb mean "user" to the kernel; mkfs knows these. */
@@ -31,9 +33,15 @@ struct superblock {
 	bool copies;	    /* of the superblock, for emergencies */
 	bool discontiguous; /* the feature discontig-bg */
 	int64_t bytes;
+	uint32_t generation;   /* mkfs chooses it at random; all metadata repeats it */
 	uint64_t root;	       /* the block of the root directory's inode */
 	uint64_t first_bitmap; /* the block that describes the first clusters */
 };
+
+/* A little-endian field of at most 8 bytes. */
+uint64_t ocfs2_get(const struct ocfs2_block *block, size_t at, size_t bytes);
+void ocfs2_set(struct ocfs2_block *block, size_t at, size_t bytes, uint64_t value);
+uint64_t superblock_blocks(const struct superblock *super);
 
 /* 0, or -1 with errno. EUCLEAN: the block does not start with that signature. */
 int ocfs2_read_block(int device, uint64_t number, const char *signature, struct ocfs2_block *block);

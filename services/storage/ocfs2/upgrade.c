@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "services/storage/ocfs2/chains.h"
 #include "services/storage/ocfs2/repair.h"
 #include "services/storage/ocfs2/superblock.h"
 #include "src/base/log.h"
@@ -63,7 +64,7 @@ int upgrade_filesystem(const char *device)
 	worker_extend(LONGEST_MS);
 	if (!superblock_set_owner(device, OWNER_UPGRADE))
 		return -1;
-	if (left && run(FSCK, "-f", "-y", device) > FSCK_CORRECTED)
+	if (left && (!chains_restore(device) || run(FSCK, "-f", "-y", device) > FSCK_CORRECTED))
 		log_warnx(FSCK " left errors on %s", device);
 	if (!superblock_load(device, &found))
 		return -1;
