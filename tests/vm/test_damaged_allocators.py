@@ -169,3 +169,19 @@ def test_a_disk_of_an_earlier_release_keeps_its_files(vm, tmp_path, verb):
     assert vm.worker(disk, verb).returncode == 0
     overwrite_free_space(vm, disk)
     assert vm.errors(disk) == set() and vm.run(disk, READ)["files"] == told["files"]
+
+
+def test_data_that_imitates_an_allocator_or_an_inode_is_ignored(vm, disk):
+    """A site can write anything into its files, except the generation of the filesystem."""
+    def imitation(model, at):
+        return model[:0x50] + struct.pack("<Q", at) + model[0x58:0x60] + b"mine" + model[0x64:]
+
+    inode, groups = allocator(vm, disk, "inode_alloc:0000")
+    group = next(group for group, extents in groups.items() if extents)
+    filler = vm.tool("debugfs.ocfs2", "-R", "stat /a.example/filler/1", disk).stdout
+    near_root, in_filler = inode + 40, int(re.search(r"(?m)^\s+0\s+0\s+\d+\s+(\d+)", filler)[1])
+    overwrite(disk, near_root * BLOCK, imitation(block(disk, inode), near_root))
+    overwrite(disk, in_filler * BLOCK, imitation(block(disk, group + 1), in_filler))
+    expected = contents(vm, disk, disk.parent / "contents")
+    overwrite(disk, group * BLOCK, bytes(SECTOR))
+    assert_repair_loses_nothing(vm, disk, expected)

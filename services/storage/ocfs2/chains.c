@@ -191,6 +191,15 @@ static bool restore(struct allocator *a)
 }
 
 /* The allocator of clusters has larger groups. They have fixed places, and fsck.ocfs2 finds them. */
+static bool is_allocator(const struct allocator *a)
+{
+	return memcmp(a->inode.byte, INODE_SIGNATURE, sizeof(INODE_SIGNATURE)) == 0 &&
+	       ocfs2_get(&a->inode, INODE_GENERATION_AT, 4) == a->owner.super->generation &&
+	       ocfs2_get(&a->inode, INODE_SELF_AT, 8) == a->owner.inode &&
+	       (ocfs2_get(&a->inode, FLAGS_AT, 4) & ALLOCATOR_FLAGS) == ALLOCATOR_FLAGS &&
+	       a->owner.blocks > 0 && a->owner.blocks <= GROUP_BLOCKS;
+}
+
 static bool visit_inode(struct allocator *a, bool (*visit)(struct allocator *))
 {
 	if (ocfs2_read_block(a->device, a->owner.inode, "", &a->inode) < 0) {
@@ -198,9 +207,7 @@ static bool visit_inode(struct allocator *a, bool (*visit)(struct allocator *))
 		return false;
 	}
 	a->owner.blocks = ocfs2_get(&a->inode, GROUP_BLOCKS_AT, 2);
-	if (memcmp(a->inode.byte, INODE_SIGNATURE, sizeof(INODE_SIGNATURE)) != 0 ||
-	    (ocfs2_get(&a->inode, FLAGS_AT, 4) & ALLOCATOR_FLAGS) != ALLOCATOR_FLAGS ||
-	    a->owner.blocks == 0 || a->owner.blocks > GROUP_BLOCKS)
+	if (!is_allocator(a))
 		return true;
 	a->expected = ocfs2_get(&a->inode, BITS_AT, 4) / a->owner.blocks;
 	a->capacity = MAX(1, MIN(ocfs2_get(&a->inode, CAPACITY_AT, 2), CHAINS_MAX));

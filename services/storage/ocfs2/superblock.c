@@ -10,7 +10,6 @@
 #include "src/kernel/blank.h"
 
 #define CLUSTERS_AT	   0x14
-#define GENERATION_AT	   0x60
 #define COMPAT_AT	   0xdc
 #define INCOMPAT_AT	   0xe0
 #define RO_COMPAT_AT	   0xe4
@@ -93,7 +92,7 @@ int superblock_read(int device, struct superblock *super)
 		.copies = ocfs2_get(&block, COMPAT_AT, 4) & COMPAT_COPIES,
 		.discontiguous = ocfs2_get(&block, INCOMPAT_AT, 4) & INCOMPAT_DISCONTIG,
 		.bytes = (int64_t)ocfs2_get(&block, CLUSTERS_AT, 4) * OCFS2_BLOCK_BYTES,
-		.generation = (uint32_t)ocfs2_get(&block, GENERATION_AT, 4),
+		.generation = (uint32_t)ocfs2_get(&block, INODE_GENERATION_AT, 4),
 		.root = ocfs2_get(&block, ROOT_AT, 4),
 		.first_bitmap = ocfs2_get(&block, FIRST_BITMAP_AT, 4),
 	};

@@ -7,9 +7,13 @@
 
 #define OCFS2_BLOCK_BYTES 4096 /* and of a cluster, in the filesystems of all releases */
 
+/* struct ocfs2_dinode. The superblock is one too. */
+#define INODE_SIGNATURE	    "INODE01"
+#define INODE_SELF_AT	    0x50
+#define INODE_GENERATION_AT 0x60
+
 #define SUPER_AT	8192
 #define SUPER_SIGNATURE "OCFSV2"
-#define INODE_SIGNATURE "INODE01"
 #define SUPER_LABEL	"shared"
 #define FORMAT_LABEL	"formatting" /* format.h */
 /* Any four letters but o2cb mean "user" to the kernel; mkfs knows these. */
