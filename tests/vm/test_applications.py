@@ -19,7 +19,7 @@ from wiki import picture  # noqa: E402
 
 PATIENCE_S = 600  # an installer makes all tables in one page
 BLOG = "wordpress.example"
-SLOW_PAGE = b"<?php if (!file_exists('began')) { file_put_contents('began', 'yes'); sleep(999); } echo 'repeated';"
+SLOW_PAGE = b"<?php if (!file_exists('began')) { file_put_contents('began', gethostname()); sleep(999); } echo 'repeated';"
 # WordPress shows one text for all failures of the database, unless the site has this file.
 DB_ERROR = b"""<?php http_response_code(500);
 $first = array_intersect(['require_wp_db', 'wp_set_wpdb_vars'], array_column(debug_backtrace(), 'function'));
@@ -57,26 +57,26 @@ def writes_while_machines_die(cluster, writer, measured, reconnects):
 
 
 def sleeps_while_machines_die(cluster, writer):
-    def sleepers():
-        return [node for node in of_role("php") if re.match("awake: 0, asleep: [1-9]", cluster.service(node, "wake")["why"])
-                and f"/srv/{BLOG}" in cluster.mounts(node)] or time.sleep(2)
+    def is_asleep():
+        """It can be on both php nodes: a page goes to the other one while its own is not ready."""
+        states = [cluster.service(node, "wake")["why"] for node in of_role("php") if f"/srv/{BLOG}" in cluster.mounts(node)]
+        return bool(states) and all(re.match("awake: 0, asleep: [1-9]", state) for state in states) or time.sleep(2)
 
     def has_web_node():
         with contextlib.suppress(OSError):
             return cluster.get("/", "b.example", 20)[0] == 200
 
-    def has_begun():
+    def node_of_slow_page():
         return cluster.read("data1", f"/data/{BLOG}/wordpress/began")
 
     cluster.send("data1", BLOG, {"wordpress/slow.php": SLOW_PAGE})
     cluster.apply(re.sub("(cron|warm-up) = .*\n", "", cluster.cluster_file()).replace("idle-stop = never", "idle-stop = 20s"))
     wait_for("its page", lambda: writer.ask("/")[0] == 200, PATIENCE_S)
     for role in ("data", "web", "php"):
-        home, *_ = wait_for("its sleep", sleepers, PATIENCE_S)
-        node = {"data": "data1", "web": "web1", "php": home}[role]
+        wait_for("its sleep", is_asleep, PATIENCE_S)
         with concurrent.futures.ThreadPoolExecutor() as beside:
             slow = beside.submit(cluster.get, "/slow.php", f"127.0.0.1:{cluster.port}", PATIENCE_S) if role == "php" else None
-            assert not slow or wait_for("the slow page", has_begun)
+            node = wait_for("the slow page", node_of_slow_page) if slow else f"{role}1"
             cluster.demo("kill", node)
             assert not slow or slow.result() == (200, "repeated")
         wait_for("a web node", has_web_node, PATIENCE_S)
