@@ -1,10 +1,11 @@
 """The sites' databases: what a page was told is written stays written, whatever becomes of the machine that runs the server."""
 
+import functools
 import http.client
 import threading
 import time
 
-from nodes import wait_for
+from nodes import at_once, wait_for
 
 WRITERS = 2
 
@@ -27,6 +28,12 @@ class Writer:
             except (OSError, http.client.HTTPException) as error:
                 status, body = 0, repr(error)
             (self.written if status == 200 else self.failed).append((word, time.monotonic() - begun, body[:200]))
+
+
+def write_after(cluster, seconds):
+    """A page that connects while no node has the address, or while the new server starts."""
+    time.sleep(seconds)
+    return cluster.get(f"/words.php?add=late-{seconds}")
 
 
 def holder(cluster):
@@ -61,6 +68,8 @@ def test_a_database_survives_its_machine(reused, measured):
 
     moved = [len(writer.written) for writer in writers]
     cluster.demo("kill", there)
+    late = at_once(*(functools.partial(write_after, cluster, seconds) for seconds in range(0, 10, 2)))
+    assert all(status == 200 for status, _ in late), late
     all_go_on(writers)
     for writer in writers:
         writer.over.set()
