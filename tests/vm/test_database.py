@@ -30,10 +30,11 @@ class Writer:
             (self.written if status == 200 else self.failed).append((word, time.monotonic() - begun, body[:200]))
 
 
-def write_after(cluster, seconds):
+def write_after(cluster, site, seconds):
     """A page that connects while no node has the address, or while the new server starts."""
     time.sleep(seconds)
-    return cluster.get(f"/words.php?add=late-{seconds}")
+    begun = time.monotonic()
+    return *cluster.get(f"/words.php?add=late-{seconds}", site), round(time.monotonic() - begun, 1)
 
 
 def holder(cluster):
@@ -67,9 +68,12 @@ def test_a_database_survives_its_machine(reused, measured):
     measured("the database is moved: longest page, s", round(max(seconds for w in writers for _, seconds, _ in w.written), 1))
 
     moved = [len(writer.written) for writer in writers]
+    site = {"data1": "a.example", "data2": "b.example"}[here]  # it does not wait for its files
+    assert cluster.get("/words.php", site)[0] == 200
     cluster.demo("kill", there)
-    late = at_once(*(functools.partial(write_after, cluster, seconds) for seconds in range(0, 10, 2)))
-    assert all(status == 200 for status, _ in late), late
+    late = at_once(*(functools.partial(write_after, cluster, site, seconds) for seconds in range(0, 10, 2)))
+    assert all(status == 200 for status, _, _ in late), late
+    measured("pages that begin 0 to 8 s after the loss, s", [seconds for _, _, seconds in late])
     all_go_on(writers)
     for writer in writers:
         writer.over.set()
