@@ -102,7 +102,7 @@ static bool take_free_blocks(uint64_t *block, size_t unknown, uint8_t *used, uin
 				while (*block)
 					block++;
 				*block = start;
-				setbit(used, start);
+				ocfs2_set_bit(used, start);
 			}
 		}
 	return unknown == 0;
@@ -141,7 +141,7 @@ bool group_rebuild(const struct group_owner *owner, struct group_layout *layout,
 	ocfs2_set(descriptor, GROUP_PARENT_AT, 8, owner->inode);
 	ocfs2_set(descriptor, GROUP_SELF_AT, 8, layout->block[0]);
 	for (size_t bit = 0; bit < owner->blocks; bit++)
-		setbit(descriptor->byte + GROUP_BITMAP_AT, bit);
+		ocfs2_set_bit(descriptor->byte + GROUP_BITMAP_AT, bit);
 	if (layout->contradicted)
 		return false;
 	if (layout->contiguous || !super->discontiguous)

@@ -26,7 +26,7 @@ struct new_group {
 
 static void take(struct ocfs2_block *block, struct new_group *group, uint64_t bit)
 {
-	setbit(block->byte + GROUP_BITMAP_AT, bit);
+	ocfs2_set_bit(block->byte + GROUP_BITMAP_AT, bit);
 	group->free--;
 }
 

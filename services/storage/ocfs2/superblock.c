@@ -63,6 +63,11 @@ void ocfs2_set(struct ocfs2_block *block, size_t at, size_t bytes, uint64_t valu
 	memcpy(block->byte + at, &value, bytes);
 }
 
+void ocfs2_set_bit(uint8_t *bitmap, uint64_t bit)
+{
+	bitmap[bit / 8] |= (uint8_t)(1 << bit % 8);
+}
+
 uint64_t superblock_blocks(const struct superblock *super)
 {
 	return (uint64_t)super->bytes / OCFS2_BLOCK_BYTES;

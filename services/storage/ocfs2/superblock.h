@@ -45,6 +45,7 @@ struct superblock {
 /* A little-endian field of at most 8 bytes. */
 uint64_t ocfs2_get(const struct ocfs2_block *block, size_t at, size_t bytes);
 void ocfs2_set(struct ocfs2_block *block, size_t at, size_t bytes, uint64_t value);
+void ocfs2_set_bit(uint8_t *bitmap, uint64_t bit);
 uint64_t superblock_blocks(const struct superblock *super);
 
 /* 0, or -1 with errno. EUCLEAN: the block does not start with that signature. */
