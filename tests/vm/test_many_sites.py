@@ -13,7 +13,7 @@ import uuid
 
 import pytest
 
-from nodes import NODES, TOP, CommandFailed, of_role, own_machines, recipe, wait_for
+from nodes import NODES, TOP, UP_S, CommandFailed, of_role, own_machines, recipe, wait_for
 from reader import Reader
 
 sys.path.append(os.path.join(TOP, "tests", "helpers"))
@@ -25,12 +25,22 @@ BLOG = "wordpress.example"
 PATIENCE_S = 600
 
 
+def make_sites(cluster):
+    """Only a quorum runs meanwhile. Six emulated machines can fill two cores, and the data nodes give this work a low priority."""
+    cluster.demo("down", timeout=UP_S)
+    assert "does not answer" in cluster.demo("--sites", str(SITES), "--deadline", "1", "up", code=1, timeout=UP_S).stderr
+    for node in ("php1", "php2", "web2"):
+        cluster.demo("kill", node)
+    cluster.wait_ready(of_role("data"), PATIENCE_S)
+    cluster.wait_seeds(SITES)
+
+
 @pytest.fixture(scope="module")
 def many():
     with own_machines("many-sites") as cluster:
         cluster.up_with("wordpress", "--sites", "10")  # on a slow host, the installer times out while a thousand directories are made
+        make_sites(cluster)
         cluster.boot_with_sites(SITES)
-        cluster.wait_seeds(SITES)
         yield cluster
 
 
