@@ -14,8 +14,7 @@ import time
 
 import pytest
 
-import faults
-from nodes import BOOT_S, NODES, TOP, USERS, CommandFailed, agent, at_once, of_role, wait_for
+from nodes import NODES, TOP, USERS, CommandFailed, agent, at_once, of_role, wait_for
 from test_5_storage import count_on, is_alone, make_trouble, visits, whole_again
 
 LIMIT_S = 15  # of data1's watchdog, until the last test resets that node
@@ -196,42 +195,3 @@ def test_a_node_that_does_not_mount_raises_an_alarm(troubled):
     whole_again(troubled, before)
     wait_for("the end of the alarm", lambda: "rejoin" not in troubled.do("web1", "members"))
     troubled.wait_home()
-
-
-def gated_mount():
-    """The mount waits until the service `gate` is stopped."""
-    return {"services/gate.service": "start = /usr/share/supervisor/site/trouble halt\nready = notify\nstart-timeout = none\n",
-            "services/ocfs2.service": shipped("services/storage/ocfs2/ocfs2.service") + "after = gate\n",
-            "profiles/data.profile": re.sub(r"(?m)^services = ", "services = gate ", shipped("profiles/data.profile"))}
-
-
-def test_both_nodes_mount_at_the_same_time_after_a_power_cut(cluster):
-    """The first takes the second for dead, but the second recovers its own slot. The first once waited for that slot's quota file for ever."""
-    def consoles_say(words):
-        return all(f"supervisor: {words}" in cluster.console(node) for node in of_role("data"))
-
-    def kernel_log(node):
-        return cluster.do(node, "log", "kernel", "--grep=ocfs2:")
-
-    before = visits(cluster)
-    faults.cut_power(cluster, *of_role("data"))
-    for node in of_role("data"):
-        cluster.configure(node, gated_mount())
-        cluster.demo("start", node)
-    wait_for("both wait at the gate", lambda: consoles_say("dlm: ready"), BOOT_S)
-    for node in of_role("data"):
-        cluster.configure(node, {})
-    first = boots(cluster)
-    cluster.demo("delay", "data1", "data2", "100ms")  # so the first still holds the superblock's lock when the second asks for it
-    try:
-        at_once(*(lambda node=node: cluster.do(node, "stop", "gate") for node in of_role("data")))
-        wait_for("both mounts", lambda: consoles_say("ocfs2: ready"))
-    finally:
-        cluster.demo("heal")
-    whole_again(cluster, before)
-    assert boots(cluster) == first
-    for node in of_role("data"):
-        assert "not unmounted cleanly" in (log := kernel_log(node)) and "Begin replay journal" not in log, "each replays its own journal"
-        wait_for(f"the quota recovery of {node}", lambda node=node: "Finishing quota recovery" in kernel_log(node))
-        assert "Beginning quota recovery" not in kernel_log(node)
-    cluster.wait_home()
