@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from supervised import BINARY, DEADLINE_S, Supervised
+from supervised import BINARY, DEADLINE_S, Supervised, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 SLEEPER = "kind = daemon\nstart = /bin/sleep 1000000\n"
@@ -22,6 +22,7 @@ def a_node():
                 "talker": "kind = oneshot\nstart = /bin/echo one \"and two\"\n"}
     with Supervised(services, f"sleeper pool {LONG} talker log") as s:
         s.wait_state("talker", "ready")
+        wait_for("its words", lambda: s.ctl("log", "talker").stdout)
         yield s
 
 

@@ -67,6 +67,7 @@ def quiet():
     with Supervised(services, "sleeper failing all log") as s:
         s.wait_state("failing", "failed")
         s.wait_state("all", "ready")
+        s.wait_state("log", "ready")
         yield s
 
 
@@ -378,6 +379,7 @@ def test_log_shows_no_byte_that_a_terminal_obeys_and_ends_the_last_line():
              "os.write(1, bytes([27, 91, 51, 49, 109, 0xc2, 0x9b, 0x9b, 0x7f, 9, 0xc3, 0xa4, 0xe2, 0x98, 0x83]))\"\n")
     with Supervised({"nasty": nasty}, "nasty log") as s:
         s.wait_state("nasty", "ready")
+        s.wait_state("log", "ready")
         time.sleep(0.2)
         assert s.ctl("stop", "log").returncode == 0
         with open(os.path.join(s.run, "log", "nasty.log"), "rb") as file:

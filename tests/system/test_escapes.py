@@ -185,6 +185,7 @@ def ask_page(php):
     s.prefix += ["/bin/sh", "-ec", ENTER_FURTHER, s.config, s.run, "/bin/true", "/bin/true"]
     with s:
         s.wait_state("lighttpd", "ready")
+        wait_for("a log to read", lambda: s.ctl("log", "lighttpd").stdout)
         before = s.workers("php-cgi@a.example")
         status, text = s.get("/attempt.php")
         assert status == 200
