@@ -24,10 +24,5 @@ extern const char *const event_kinds[EVENT_KINDS];
 /* Needs uid 0. It does nothing on a node without the service `monitor`. Long text is cut. */
 void event_record(enum event_kind kind, uint64_t age_ms, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* Prints a command without what can be secret: the values of KEY=VALUE, and a script's arguments. */
-void event_print_command(FILE *to, char *const word[]);
-/* "WHO ran: COMMAND", likewise. */
-void event_record_command(char *const word[], const char *who_format, ...)
-	__attribute__((format(printf, 2, 3)));
 
 #endif

@@ -415,6 +415,18 @@ def test_an_open_question_gives_way_to_the_next_command(cluster):
     assert asking.returncode == 0 and "urgent" in cluster.config() and "workers = 3" in cluster.config()
 
 
+def test_the_events_have_what_was_asked_and_its_result(cluster):
+    """A preview of upload=7M was recorded as `ran: site set … upload=`, the command that removes the key."""
+    events = pathlib.Path(f"/proc/{cluster.nodes['data1'].supervised.main_pid()}/root/run/events")
+    events.mkdir(exist_ok=True)
+    for keys, code in (("upload=7M", 1), ("upload=7M --yes", 0), ("upload= --yes", 0), ("haeder=hunter2 PHP=hunter2 password=hunter2", 1)):
+        cluster.run("--node=data1", "site", "set", "a.example", *keys.split(), code=code)
+    text = "".join(path.read_text() for path in sorted(events.glob("command*"), reverse=True))
+    assert re.findall(rf"{OWN_ADDRESS} (.*): site set a.example (.*)", text)[-8:] == [
+        (word, keys) for keys, result in (("upload=7M", "failed with exit code 1"), ("upload=7M --yes", "succeeded"), ("upload= --yes", "succeeded"),
+                                          ("haeder=... PHP=... password=...", "failed with exit code 1")) for word in ("asked", result)]
+
+
 def test_only_an_admin_sees_tokens_and_passwords(cluster):
     """The role `read` found them in the cluster file, in the log of commands and in the events."""
     top = "Notify = http://127.0.0.1/a \\\n http://127.0.0.1/hunter2\nheartbeat = http://127.0.0.1/hunter2\n# notify = http://127.0.0.1/hunter2\n"
@@ -427,7 +439,7 @@ def test_only_an_admin_sees_tokens_and_passwords(cluster):
         cluster.ssh(f"run a.example php {words}")
     log = wait_for("the log", lambda: "php last.php" in (text := cluster.audit_log("data1")) and text)
     for text in (log, "".join(path.read_text() for path in events.iterdir())):
-        assert "site add s.example php= header= --yes" in text and "run a.example php wp.phar ..." in text and "hunter2" not in text
+        assert "site add s.example php=... header=... --yes" in text and "run a.example php wp.phar ..." in text and "hunter2" not in text
     assert cluster.run("config").stdout.count("hunter2") == 8
     for key in ("read", "operate"):
         copy = cluster.run("config", key=key).stdout

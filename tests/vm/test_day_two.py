@@ -126,7 +126,7 @@ def test_a_backup_continues_when_its_node_dies_and_a_person_is_told_once(hosting
     wait_for("the second mail", lambda: len(hosting.mail) > 1)
     assert hosting.mail.subjects == [f"[hosting] {word}: {active} is out of service" for word in ("PROBLEM", "RESOLVED")]
     print(hosting.mail[0], events := hosting.do("--node", active, "events", "--since=1d").stdout)
-    for event in (f"{active} is dead", f"s after {active} was declared dead", f"{active} +command +laptop .* ran: machine secrets"):
+    for event in (f"{active} is dead", f"s after {active} was declared dead", f"{active} +command +laptop .* succeeded: machine secrets"):
         assert re.search(event, events)
 
 

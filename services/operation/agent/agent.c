@@ -29,7 +29,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/worker/worker.h"
-#include "src/worker/events.h"
+#include "services/operation/operator/record.h"
 #include "services/operation/operator/roles.h"
 
 enum { TERMINATION_MS = 2000, HANG_UP_MS = 1000, PORT_CLASS_PATH_MAX = 64 };
@@ -55,6 +55,7 @@ struct port {
 	int streams[STREAMS]; /* -1: at its end */
 	size_t file_left;     /* READ: bytes that may still be sent; a command: any number */
 	uint8_t exit_code;
+	struct command_record record;
 };
 
 static void watch(const struct port *port, int fd, uint32_t events)
@@ -125,6 +126,7 @@ static void abandon(struct port *port)
 		while (waitpid(port->child, NULL, 0) < 0 && errno == EINTR)
 			;
 		close(port->pidfd);
+		record_result(&port->record, 128 + SIGTERM);
 	}
 	port->child = 0;
 	close_streams(port);
@@ -145,9 +147,6 @@ _Noreturn static void become(char *const argv[], int input, const int pipes[STRE
 	    dup2(pipes[STREAM_ERR][1], 2) < 0)
 		_exit(111);
 	signal(SIGPIPE, SIG_DFL);
-	const enum operator_role role = argv[1] ? operator_role_needed(argv + 1) : OPERATOR_READ;
-	if (role == OPERATOR_OPERATE || role == OPERATOR_ADMIN)
-		event_record_command(argv + 1, "the VM's host");
 	execv("/proc/self/exe", argv);
 	log_warn("cannot run /proc/self/exe");
 	_exit(111);
@@ -185,6 +184,9 @@ static void start_command(struct port *port, char *payload, size_t length, bool 
 	int input[2] = {-1, -1}, pipes[STREAMS][2] = {{-1, -1}, {-1, -1}};
 	if (!parse_arguments(port, payload, length, argv))
 		return;
+	const enum operator_role role = argv[1] ? operator_role_needed(argv + 1) : OPERATOR_READ;
+	if (role == OPERATOR_OPERATE || role == OPERATOR_ADMIN)
+		record_request(&port->record, argv + 1, "the VM's host");
 	pid_t child = -1;
 	if ((!fed || pipe2(input, O_CLOEXEC) == 0) && pipe2(pipes[STREAM_OUT], O_CLOEXEC) == 0 &&
 	    pipe2(pipes[STREAM_ERR], O_CLOEXEC) == 0)
@@ -224,6 +226,7 @@ static void start_command(struct port *port, char *payload, size_t length, bool 
 	for (int i = 0; i < STREAMS; i++)
 		if (pipes[i][0] >= 0)
 			close(pipes[i][0]);
+	record_result(&port->record, 1);
 	refuse(port, "cannot start a process: %s", strerror(error));
 }
 
@@ -445,6 +448,7 @@ static void collect_child(struct port *port)
 		return;
 	port->exit_code =
 		(uint8_t)(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+	record_result(&port->record, port->exit_code);
 	close(port->pidfd);
 	port->child = 0;
 	close_input(port);

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "services/operation/operator/feature.h"
+#include "services/operation/operator/record.h"
 #include "services/node/ssh/command.h"
 #include "services/node/ssh/handover.h"
 #include "src/base/buffer.h"
@@ -32,7 +33,6 @@
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
 #include "src/worker/worker.h"
-#include "src/worker/events.h"
 
 #define INPUT	      "--input="
 #define INPUT_MAX     (1 << 20) /* fs.pipe-max-size */
@@ -82,7 +82,7 @@ static void log_command(const struct request *request, const struct operator_key
 	static struct buffer shown;
 
 	if (request->verb)
-		event_print_command(buffer_begin(&shown), request->verb);
+		record_print(buffer_begin(&shown), request->verb);
 	else
 		fputs("(no valid command)", buffer_begin(&shown));
 	buffer_end(&shown);
@@ -209,10 +209,16 @@ static int authorize_and_run(struct request *request, size_t others)
 	}
 	if (others >= COMMANDS_MAX * ((size_t)key->role + 1))
 		return refuse(request, EXIT_NO, "too many commands are running on this node");
-	if (request->needed > OPERATOR_READ)
-		event_record_command(request->verb, "%.40s (%.15s) from %s", key->comment,
-				     request->session.forced, request->session.address);
-	return run(request, &context);
+	if (request->needed == OPERATOR_READ)
+		return run(request, &context);
+	struct command_record record;
+	char who[sizeof(record.who)];
+	snprintf(who, sizeof(who), "%.40s (%.15s) from %s", key->comment, request->session.forced,
+		 request->session.address);
+	record_request(&record, request->verb, who);
+	const int code = run(request, &context);
+	record_result(&record, code);
+	return code;
 }
 
 static int serve(void *owner, int fd, size_t others)
