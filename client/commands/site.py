@@ -4,7 +4,6 @@ They use only verbs that read what the nodes have anyway, so no site wakes. A pa
 """
 
 import collections
-import contextlib
 import json
 import re
 import sys
@@ -13,7 +12,7 @@ from typing import Any
 
 from commands import alarms, all_nodes, health, site_text, status, top
 from commands.health import Row
-from connection.clusters import ClientError, Node, UsageError
+from connection.clusters import ClientError, Node, UsageError, ascii_name
 from connection.command import Command
 from connection.transport import Transport, Unreachable, for_each, printable
 
@@ -54,9 +53,7 @@ class Inquiry:
         self.problems = alarms.by_site({name: response["status"] for name, response in self.responses.items()}, self.sites)
 
     def find(self, typed: str) -> Row:
-        name = typed.lower().rstrip(".")
-        with contextlib.suppress(UnicodeError):
-            name = name.encode("idna").decode()
+        name = ascii_name(typed)
         for spelling in (typed, name, name.removeprefix("www.")):
             for site in self.sites.values():
                 if spelling in (site["site"], site.get("host")):

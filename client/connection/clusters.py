@@ -7,6 +7,7 @@ vms.json        on own hosts: the sizes and the network of new VMs
 """
 
 import dataclasses
+import functools
 import json
 import os
 import pathlib
@@ -120,6 +121,13 @@ def summarize(text: str, shown_as: str) -> dict[str, Any]:
     with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
         print(text, end="", file=file, flush=True)
         return read_summary(file.name, shown_as)
+
+
+@functools.cache
+def ascii_name(typed: str) -> str:
+    """As the nodes store a host name. Python's own codec makes another name of straße.example. What is no host name stays as it is."""
+    done = subprocess.run([os.environ["SUPERVISOR"], "site", "name", "--", typed], capture_output=True, check=False)
+    return done.stdout.decode().strip() if done.returncode == 0 else typed
 
 
 def pinned_keys(folder: pathlib.Path) -> dict[str, str]:

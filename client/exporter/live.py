@@ -42,9 +42,7 @@ class Site:
         self.transport = transport
         summary = clusters.summarize(importer.move.run(transport, "config").stdout, "cluster.conf")
         listed = json.loads(importer.move.run(transport, "site", "list", "--json").stdout)
-        host = word
-        with contextlib.suppress(UnicodeError):
-            host = word.lower().removesuffix(".").encode("idna").decode()
+        host = clusters.ascii_name(word)
         if not (rows := [row for row in listed["sites"] if word == row["site"] or host in (row["site"], row["host"])]):
             raise NoSite(f"{transport.cluster.name} has no site {word}; `site list` shows them")
         self.name, self.host, self.has_database = rows[0]["site"], rows[0]["host"], rows[0]["database"]

@@ -103,7 +103,8 @@ def find_site(summary: Summary, name: str) -> Summary | None:
 
 
 def is_section_of(section: str, name: str) -> bool:
-    return cluster_file.site_of(section).lower() == name
+    header = cluster_file.site_of(section)
+    return (header.lower().removesuffix(".") if header.isascii() else clusters.ascii_name(header)) == name
 
 
 def is_closed(summary: Summary, name: str) -> bool:

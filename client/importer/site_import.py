@@ -38,7 +38,7 @@ class Planner:
 
     def __init__(self, transport: Transport, command: Command, given: Keys) -> None:
         self.transport, self.command, self.given = transport, command, given
-        self.site = "".join(given.pop("site", [])[-1:]).lower()
+        self.site = clusters.ascii_name("".join(given.pop("site", [])[-1:]))
         self.summary = clusters.summarize(importer.move.run(transport, "config").stdout, "cluster.conf")
         listed = json.loads(importer.move.run(transport, "site", "list", "--json").stdout)
         if "removed" not in listed:

@@ -82,7 +82,7 @@ def fetch_page(address: str, site: str) -> str:
         except OSError as error:
             return f"{address}: {error.strerror or error}"
         try:
-            connection.request("GET", "/", headers={"Host": site})
+            connection.request("GET", "/", headers={"Host": clusters.ascii_name(site)})
             status = connection.getresponse().status
         except (OSError, http.client.HTTPException) as error:
             raise ClientError(f"http://{address}/: {error}") from None

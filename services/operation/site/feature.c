@@ -95,6 +95,8 @@ static const struct verb verbs[] = {
 	{"site", cmd_site, "list --problems", "list each problem of each site", .role = VERB_LOCAL},
 	{"site", cmd_client, "show SITE", "show a site's state and its problems",
 	 .role = VERB_LOCAL},
+	{"site", cmd_site_name, "name HOST", "print a host name in its ASCII form",
+	 .role = VERB_LOCAL},
 	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes] [--force]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
