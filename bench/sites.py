@@ -87,7 +87,7 @@ def measure(cluster: nodes.Cluster, count: int, samples: int) -> dict[str, float
         row["warm page, ms"] = 1000 * statistics.median(wait_page(cluster, "s2.example") for _ in range(100))
         for role in ("php", "web", "data"):
             row[f"memory of a {role} node, MiB"] = max(used_mib(cluster.read(node, "/proc/meminfo")) for node in nodes.of_role(role))
-        row["`-H … status`, s"] = statistics.median(seconds(lambda: cluster.demo("client", "status")) for _ in range(samples))
+        row["`-H … status`, s"] = statistics.median(seconds(lambda: cluster.demo("client", "status", code=None)) for _ in range(samples))
         new = 3000 + count  # no directory has this name yet
         row["`apply` of one more site, s"] = statistics.median(
             seconds(lambda: cluster.apply(cluster.cluster_file() + nodes.recipe.small_sites(new, new + more + 1))) for more in range(samples))

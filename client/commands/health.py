@@ -25,6 +25,8 @@ SHAPES: dict[str, Any] = {
 VITAL_SERVICES = ("address", "database", "lighttpd", "mariadb", "nfsd", "nginx", "ocfs2", "serve", "web")
 VITAL_ALARMS = ("full", "read-only", "recovery", "stuck", "database/down", "database/disk-full")
 OLDER_VITAL_ALARMS = ("database: the server does not answer", "database: the disk is full")
+# What the lack of a key costs. It is a problem until the key is set, or is `none`.
+ESSENTIAL = {"backup": "there are no backups", "notify": "nobody is told of problems", "mail-relay": "the sites cannot send mail"}
 SITES_APART = 3  # the same alarm of more sites is one problem
 
 Responses = dict[str, dict[str, Any]]  # by node, then by command
@@ -163,6 +165,12 @@ def replication(responses: Responses) -> tuple[str, Problem | None]:
     return text, Problem(WARNING, "only one disk is up to date", on(name, "fence"))
 
 
+def setup_problems(lacks: list[str]) -> Iterator[Problem]:
+    for key, text in ESSENTIAL.items():
+        if any(f"(key {key})" in lack for lack in lacks):
+            yield Problem(WARNING, f"{text}: add `{key}` to the cluster file, or decline with `{key} = none`", f"help {key}")
+
+
 def judge(responses: Responses, errors: dict[str, str]) -> Row:
     """The JSON of `status --cluster`. `errors`: why a node has not responded."""
     report: Row = {"nodes": [], "addresses": [], "replication": "unknown", "disk_bytes": 0, "free_bytes": 0, "sites": [], "lacks": []}
@@ -180,6 +188,6 @@ def judge(responses: Responses, errors: dict[str, str]) -> Row:
         for listed in sorted((one["site list"] for one in responses.values() if "site list" in one), key=lambda one: one["disk_bytes"])[-1:]:
             report.update(sites=[site["site"] for site in listed["sites"]], disk_bytes=listed["disk_bytes"], free_bytes=listed["free_bytes"])
             report["lacks"] = listed["lacks"] if fits(listed.get("lacks"), [str]) else []  # an older node sends none
-        problems += [*cut_off(responses, view), *service_problems(responses, view, set(report["sites"]))]
+        problems += [*cut_off(responses, view), *service_problems(responses, view, set(report["sites"])), *setup_problems(report["lacks"])]
     problems.sort(key=lambda problem: -LEVELS.index(problem.level))
     return {"state": problems[0].level if problems else OK, "problems": [dataclasses.asdict(problem) for problem in problems], **report}

@@ -77,7 +77,8 @@ class Inquiry:
                         return list(rows)
                     reason = f"this client does not understand {node.name}"
                 except ClientError as error:
-                    reason = str(error).splitlines()[0]
+                    if 'found no key "backup"' in (reason := str(error).splitlines()[0]):
+                        return None
         self.missing.append(f"{name}: {reason}")
         return None
 

@@ -25,6 +25,11 @@ def values(text: str, key: str) -> list[str]:
     return [value for name, value in map(pair, text.splitlines()) if name == key]
 
 
+def is_set_up(text: str, key: str) -> bool:
+    """`none` declines what the key is for."""
+    return any(value.strip("\"'").lower() != "none" for value in values(text, key))
+
+
 def joined(text: str) -> str:
     """With each key on one line."""
     return re.sub(r"\\[ \t]*\n", " ", re.sub(r"(?m)^[ \t]*#.*\\[ \t]*\n", "", text))

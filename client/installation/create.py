@@ -36,7 +36,7 @@ def read_order(path: str, restores: bool = False) -> machines_file.Order:
         order.top += f"operator-key = admin {own_key('a line such as `operator-key = admin ssh-ed25519 AAAA…`')}\n"
     if restores:  # the backup has the secrets
         return order
-    if cluster_file.values(order.top, "backup"):
+    if cluster_file.is_set_up(order.top, "backup"):
         raise ClientError(f"{path}: found backup, expected it later: first set its password with `machine secrets`")
     if any(len(relay.split()) > 1 for relay in cluster_file.values(order.top, "mail-relay")):
         raise ClientError(f"{path}: mail-relay: found a user, expected none yet: set its password with `machine secrets` afterwards")

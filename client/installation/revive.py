@@ -52,7 +52,7 @@ def secrets_for(transport: Transport, command: Command, nodes: list[Node], text:
         return pathlib.Path(path).read_text("utf-8")
     if data := [node for node in nodes if node.role == "data"]:
         return transport.call(data[0], ["machine", "secrets"])
-    if any(cluster_file.values(cluster_file.sections(text)[0], key) for key in ("backup", "mail-relay", "hetzner-floating-ip")):
+    if any(cluster_file.is_set_up(cluster_file.sections(text)[0], key) for key in ("backup", "mail-relay", "hetzner-floating-ip")):
         say("warning: only the data nodes had the passwords. If the new node asks for one, repeat the command with --secrets=FILE")
     found = {transport.call(node, ["machine", "secrets"]) for node in nodes if node.role == "php"}
     if len(found) != 1:

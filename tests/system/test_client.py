@@ -294,17 +294,45 @@ def test_a_jump_host_an_agent_and_a_hosts_own_sshd_work(cluster, tmp_path):
             agent.terminate()
 
 
+def test_status_warns_until_backups_messages_and_mail_are_set_up_or_declined(cluster):
+    """A cluster without any backup was OK."""
+    def warnings():
+        return re.findall(r"(?m)^WARNING: .* `(\S+) = none`\n +supervisor -H testing help \1$", cluster.run("status", code=None).stdout)
+
+    def change(edit, code=0):
+        return cluster.run("apply", "-", "--yes", feed=edit(cluster.config()), code=code).stderr
+
+    assert warnings() == ["backup", "notify", "mail-relay"] and "restic" in cluster.run("help", "backup").stdout
+    change(lambda text: "backup = none\nnotify = None\n" + text)
+    assert warnings() == ["mail-relay"]
+    assert "and a recipient" in change(lambda text: f"notify = http://{OWN_ADDRESS}/\n" + text, code=1)
+    change(lambda text: "mail-relay = none\n" + text)
+    assert "none`" not in cluster.run("status", code=None).stdout
+
+
+def test_a_name_with_a_sharp_s_is_not_that_of_its_neighbour(cluster):
+    """Python's codec made strasse.example of it."""
+    hosts = {"strasse.example": "strasse.example", "Straße.example.": "xn--strae-oqa.example"}
+    for typed in hosts:
+        cluster.run("site", "add", typed, "--yes")
+    assert {typed: json.loads(cluster.run("site", "show", typed, "--json").stdout)["host"] for typed in hosts} == hosts
+    cluster.run("site", "remove", "straße.example", "--yes")
+    assert "expected a site" in cluster.run("site", "show", "straße.example", code=1).stderr
+    assert "has no site" in cluster.run("site", "export", "straße.example", code=1).stderr
+
+
 def test_a_node_knows_what_production_lacks_and_one_command_adds_the_new_settings(cluster):
     def lacks():
         return json.loads(cluster.run("site", "list", "--json").stdout)["lacks"]
 
-    assert lacks() == ["backups (key backup)", "closed folders (key htaccess-deny)", "a second admin (key operator-key)", "messages (key notify)"]
+    assert lacks() == ["backups (key backup)", "a mail relay (key mail-relay)", "closed folders (key htaccess-deny)",
+                       "a second admin (key operator-key)", "messages (key notify)"]
     more = f"operator-key = admin {cluster.public('stranger')}\nnotify = http://{OWN_ADDRESS}/\nidle-stop = never\n"
     cluster.run("apply", "-", "--yes", feed=more + cluster.config())
     assert "--yes applies it" in cluster.run("cluster", "defaults", code=1).stderr
     assert "+ unknown-hosts = refuse" in cluster.run("cluster", "defaults", "--yes").stdout
     assert "nothing is different" in cluster.run("cluster", "defaults").stdout
-    assert lacks() == ["backups (key backup)"]
+    assert lacks() == ["backups (key backup)", "a mail relay (key mail-relay)"]
 
 
 def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):

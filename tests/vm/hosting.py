@@ -67,7 +67,11 @@ class Hosting:
         return json.loads(self.do("--node", name, "machine", "--json").stdout)
 
     def wait_whole(self):
-        wait_for("a healthy cluster", lambda: self.do("status", code=None).returncode == 0 or time.sleep(10), BOOT_S)
+        """It may lack backups, messages and a mail relay."""
+        def is_whole():
+            problems = json.loads(self.do("status", "--json", code=None).stdout or "{}").get("problems")
+            return problems is not None and all(" = none`" in problem["text"] for problem in problems)
+        wait_for("a healthy cluster", lambda: is_whole() or time.sleep(10), BOOT_S)
 
     def fill(self):
         (self.cloud.folder / "site").mkdir(exist_ok=True)

@@ -76,7 +76,7 @@ def test_the_smallest_cluster_in_which_all_sites_rest_serves_wordpress(hosting):
 
 
 def test_it_has_the_defaults_of_a_new_cluster(hosting):
-    assert "still lacks  backups (key backup), a second admin" in hosting.do("status", code=None).stdout
+    assert "still lacks  backups (key backup), a mail relay (key mail-relay), a second admin" in hosting.do("status", code=None).stdout
     assert get(hosting.address, "/", site="unknown.example")[0] == 404
     (hosting.cloud.folder / "shop").mkdir()
     (hosting.cloud.folder / "shop/index.php").write_text("<?php echo 'shop';")

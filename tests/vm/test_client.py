@@ -39,7 +39,7 @@ def test_a_site_is_set_up_and_changed_while_a_data_node_dies(reused, tmp_path):
     text = cluster.do("data1", "config").partition("\n")[2]  # without its version, because it is applied twice
     apply(cluster, re.sub("operator-key.*", "", text))  # as a cluster that was built without the client
     wait_for("no node listens", lambda: cluster.demo("client", "status", code=None).returncode == 3)
-    apply(cluster, text)
+    apply(cluster, "backup = none\nnotify = none\nmail-relay = none\n" + text)
     wait_for("a healthy cluster", lambda: succeeds("status"), 300)
     screen = client("status")
     print(screen)

@@ -69,6 +69,9 @@ uint64_t backup_memory(const struct cluster *cluster)
 
 static bool set_repository(struct parser *parser, const struct place *place, const char *value)
 {
+	backup_settings(parser->cluster)->declined = strcasecmp(value, "none") == 0;
+	if (backup_settings(parser->cluster)->declined)
+		return true;
 	if (!begins(value, "sftp:") && strchr(value, '@'))
 		return place_wrong(
 			place,
@@ -137,7 +140,8 @@ static bool set_ssh_key(const struct place *place, const char *value, void *fiel
 
 static const struct key top_keys[] = {
 	{"backup", "none",
-	 "restic repository for the nightly backups: `s3:…`, `sftp:…` or `rest:…`",
+	 "restic repository for the nightly backups: `s3:…`, `sftp:…` or `rest:…`; `none` declines "
+	 "them",
 	 .set = set_repository},
 	{"backup-keep", "`7 daily, 4 weekly, 6 monthly`",
 	 "backups to keep of each site, also `N hourly`, `N yearly`; `all` for an append-only "
@@ -286,7 +290,9 @@ static const struct worker workers[] = {
 
 static const char *lacks(const struct cluster *cluster)
 {
-	return backup_settings(cluster)->repository ? NULL : "backups (key backup)";
+	const struct backup_settings *settings = backup_settings(cluster);
+
+	return settings->repository || settings->declined ? NULL : "backups (key backup)";
 }
 
 const struct feature backup_feature = {

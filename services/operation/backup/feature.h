@@ -19,6 +19,7 @@ enum { KEEP_HOURLY, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_YEARLY, KEEP_KIN
 extern const char *const backup_keep_words[KEEP_KINDS];
 
 struct backup_settings {
+	bool declined;		/* `backup = none` */
 	const char *repository; /* NULL: no backups */
 	const char *host_key;
 	int line;

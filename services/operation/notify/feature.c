@@ -26,6 +26,12 @@ static bool set_targets(struct parser *parser, const struct place *place, const 
 	struct notify_settings *settings = notify_settings(parser->cluster);
 	struct words words;
 
+	const bool is_none = strcasecmp(value, "none") == 0;
+	if (is_none ? settings->targets.count > 0 : settings->declined)
+		return place_wrong(place, "found \"none\" and a recipient, expected one of them");
+	settings->declined = is_none;
+	if (is_none)
+		return true;
 	if (!words_split(parser->arena, place, value, &words))
 		return false;
 	for (size_t i = 0; i < words.count; i++) {
@@ -54,8 +60,9 @@ static bool set_heartbeat(struct parser *parser, const struct place *place, cons
 #define AT(member) offsetof(struct notify_settings, member)
 static const struct key top_keys[] = {
 	{"notify", "none",
-	 "e-mail addresses and webhook URLs that are told of each problem and of its end", REPEATS,
-	 .set = set_targets},
+	 "e-mail addresses and webhook URLs that are told of each problem and of its end; `none` "
+	 "declines that",
+	 REPEATS, .set = set_targets},
 	{"notify-sender", "the recipient", "sender of the mail for `notify`", 0, KIND_MAIL,
 	 .at = AT(from)},
 	{"heartbeat", "none",
@@ -94,7 +101,9 @@ static const struct worker workers[] = {
 
 static const char *lacks(const struct cluster *cluster)
 {
-	return notify_settings(cluster)->targets.count ? NULL : "messages (key notify)";
+	const struct notify_settings *settings = notify_settings(cluster);
+
+	return settings->targets.count || settings->declined ? NULL : "messages (key notify)";
 }
 
 const struct feature notify_feature = {

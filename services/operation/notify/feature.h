@@ -13,6 +13,7 @@ struct notify_settings {
 	const char *from, *heartbeat;
 	int mail_line; /* of a target that is an e-mail address; 0: none is */
 	bool enabled;
+	bool declined; /* `notify = none` */
 };
 
 static inline struct notify_settings *notify_settings(const struct cluster *cluster)

@@ -12,7 +12,10 @@
 
 static bool set_relay(struct parser *parser, const struct place *place, const char *value)
 {
-	return value_mail_relay(parser->arena, place, value, mail_relay(parser->cluster));
+	struct mail_relay *relay = mail_relay(parser->cluster);
+
+	relay->declined = strcasecmp(value, "none") == 0;
+	return relay->declined || value_mail_relay(parser->arena, place, value, relay);
 }
 
 static bool set_password(const struct place *place, const char *value, void *field)
@@ -22,7 +25,8 @@ static bool set_password(const struct place *place, const char *value, void *fie
 
 static const struct key top_keys[] = {
 	{"mail-relay", "none",
-	 "SMTP server for the sites' mail, with an optional user name: `smtp.example.org:587 USER`",
+	 "SMTP server for the sites' mail, with an optional user name: `smtp.example.org:587 "
+	 "USER`; `none` declines mail",
 	 .set = set_relay},
 	{0},
 };
@@ -125,12 +129,20 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static const char *lacks(const struct cluster *cluster)
+{
+	const struct mail_relay *relay = mail_relay(cluster);
+
+	return relay->url || relay->declined ? NULL : "a mail relay (key mail-relay)";
+}
+
 const struct feature mail_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct mail_relay)},
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct mail_site), &site_defaults},
 	.keys[KEYS_NODE] = {node_keys, sizeof(struct mail_secrets)},
 	.resolve = resolve,
 	.check_node = check_node,
+	.lacks = lacks,
 	.warn_of_change = mail_warn_of_resume,
 	.variables = variables,
 	.verbs = verbs,

@@ -11,6 +11,7 @@ extern const struct feature mail_feature;
 struct mail_relay {
 	const char *url;  /* "smtp://HOST:PORT", "smtps://…"; NULL: sites send no mail */
 	const char *user; /* NULL: it needs no login */
+	bool declined;	  /* `mail-relay = none` */
 };
 
 static inline struct mail_relay *mail_relay(const struct cluster *cluster)
