@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import os
 import pathlib
+import select
 import signal
 import socket
 import subprocess
@@ -29,6 +30,15 @@ disk = /dev/null
 role = php
 address = 127.0.0.1/8
 key = {php}
+"""
+STICKY_SITE = """[address nfs]
+address = 127.0.0.9/8
+role = data
+prefer = data1
+[site a.example]
+address = nfs
+user = 1001
+balance = sticky
 """
 
 
@@ -95,9 +105,9 @@ def test_each_change_of_a_share_is_told(shares):
     php.hears("a.example/pages/new.php")
     (shares / ".beside/file").write_text("nobody's")
     os.replace(page, shares / "a.example/page.php")
-    assert sorted([*php.hears("a.example"), "a.example"]) in (["a.example"], ["a.example", "a.example/pages"])
+    assert php.hears("a.example/page.php") in (["a.example"], ["a.example/pages", "a.example"])
     (shares / "b.example/ä\n b").mkdir()
-    assert not any("beside" in path for path in php.hears("b.example"))
+    assert not any("beside" in path for path in php.hears("b.example/ä\n b"))
 
 
 def test_a_file_that_is_written_by_its_handle_is_told_by_its_owner(shares):
@@ -141,6 +151,27 @@ def test_only_a_renamed_directory_costs_a_site_its_cache(shares):
     (site / "folder").rename(site / "renamed")
     (shares / "b.example/fourth").write_text("1")
     assert ".user 0" in php.hears("b.example/fourth")
+
+
+def test_a_new_name_that_the_cache_still_denies_costs_the_site_its_cache(shares, tmp_path):
+    """NFS can keep a wrong "no such file" until the directory changes again. An overlay does so for a file that is made below it."""
+    for name in ("run/changes-heard", "srv", "empty"):
+        (tmp_path / name).mkdir(parents=True)
+    (tmp_path / "cluster.conf").write_text((shares.parent / "cluster.conf").read_text() + STICKY_SITE)
+    script = f"""mount --bind run /run; mount -t overlay -o lowerdir=empty:{shares} overlay srv; ! test -e srv/a.example/pages/denied
+                 exec {BINARY} worker changes hear {tmp_path}/srv"""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as mount, contextlib.chdir(tmp_path):
+        mount.bind("run/changes-heard/a.example")
+        mount.settimeout(60)
+        with subprocess.Popen(["unshare", "--mount", "sh", "-ec", script], stderr=subprocess.PIPE, text=True,
+                              env={**os.environ, "SUPERVISOR_CONFIG": str(tmp_path), "SUPERVISOR_NODE": "php1"}) as hearer:
+            try:
+                assert any("data1 tells what changes" in line for line in hearer.stderr)
+                wait_for("the end of what its start causes", lambda: not select.select([mount], [], [], 3)[0] or mount.recv(1) is None)
+                (shares / "a.example/pages/denied").mkdir()
+                mount.recv(1)
+            finally:
+                hearer.kill()
 
 
 def test_where_nothing_changes_that_is_told_again_and_again(shares):

@@ -13,7 +13,7 @@ FILES = {"from": 0, "to": COUNT}
 
 
 def size(cluster):
-    """Of each file, as php1 has it. Left to itself, its kernel asks again after a day."""
+    """Of each file, as php1 has it. Left to itself, its kernel asks again after half an hour."""
     return cluster.fcgi("php1", "cached.php", do="look", **FILES)["bytes"] / COUNT
 
 

@@ -11,8 +11,7 @@
  * are told: it is the first, and comes again each second. It is as open to the network as the shares themselves.
  * A data node that has just started begins with CHANGES_SINCE_START and all paths so far. Then its return costs the php nodes no cache.
  *
- * A php node trusts its cache for a day, so no change may go untold. Two more records exist, which
- * an older release takes for paths of an unknown site:
+ * A php node trusts its cache for half an hour, so no change may go untold. Two more records exist:
  *
  *   CHANGES_STAMP and a stamp   of the next path. A node that has the same stamp in its cache sends
  *                               no request. That is usually the node that made the change.

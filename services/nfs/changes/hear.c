@@ -1,5 +1,6 @@
 /* The php node's side. */
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -31,6 +32,8 @@
 #define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
 #define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
 #define BOOTING_MS  6000 /* more than a try that times out, and the next one */
+
+#define EXIT_MISLED 3 /* of an asker: the site's cache is wrong, and must be dropped */
 
 struct teller {
 	struct cluster_node node;
@@ -74,20 +77,51 @@ static const char *next_of(const char *path)
 	return path + strlen(path) + 1;
 }
 
-/* A record is a stamp, a space and a path. */
-static void revalidate(const char *record)
+/* Only for the attributes: what this node has not written yet is not waited for. */
+static void ask_server(const char *path)
+{
+	struct statx known;
+
+	syscall(SYS_statx, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MODE,
+		&known);
+}
+
+/*
+ * Whether the cache denies a name that its directory lists. Linux notes the directory's version only
+ * after the server has denied the name (nfs_atomic_open()). If the process is delayed there, that can be
+ * the version which has the name, and the name stays missing until the directory changes again.
+ */
+static bool is_wrongly_missing(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+	char parent[PIPE_BUF], stamp[CHANGES_STAMP_BYTES];
+	const struct dirent *entry = NULL;
+
+	if (!slash)
+		return false;
+	snprintf(parent, sizeof(parent), "%.*s", (int)(slash - path), path);
+	ask_server(parent); /* usually the file was just deleted */
+	DIR *listing = opendir(parent);
+	if (!listing)
+		return false;
+	while ((entry = readdir(listing)) && strcmp(entry->d_name, slash + 1) != 0)
+		;
+	closedir(listing);
+	return entry && changes_stamp(AT_FDCWD, path, stamp) < 0 && errno == ENOENT;
+}
+
+/* A record is a stamp, a space and a path. False: asking does not correct the cache. */
+static bool revalidate(const char *record)
 {
 	const size_t length = strcspn(record, " ");
 	const char *path = record + length + (record[length] != '\0');
 	char cached[CHANGES_STAMP_BYTES];
-	struct statx known;
 
-	if (length > 0 && changes_stamp(AT_FDCWD, path, cached) == 0 && strlen(cached) == length &&
-	    memcmp(cached, record, length) == 0)
-		return;
-	/* Only the attributes: what this node has not written yet is not waited for. */
-	syscall(SYS_statx, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MODE,
-		&known);
+	if (length > 0 && changes_stamp(AT_FDCWD, path, cached) < 0 && errno == ENOENT)
+		return !is_wrongly_missing(path);
+	if (length == 0 || strlen(cached) != length || memcmp(cached, record, length) != 0)
+		ask_server(path);
+	return true;
 }
 
 /* Each record is written at once, and so read whole, but for the last one that there is room for. */
@@ -96,19 +130,20 @@ static void revalidate(const char *record)
 	static char heard[HEARD_BYTES];
 	struct pollfd wait = {.fd = paths, .events = POLLIN};
 	size_t bytes = 0;
+	bool misled = false;
 
-	while (poll(&wait, 1, IDLE_MS) > 0 || bytes > 0) {
+	while ((!misled && poll(&wait, 1, IDLE_MS) > 0) || bytes > 0) {
 		const ssize_t count = read(paths, heard + bytes, sizeof(heard) - bytes);
 		if (count <= 0)
 			break;
 		bytes += (size_t)count;
 		const char *path = heard, *const end = memrchr(heard, '\0', bytes);
 		for (; end && path <= end; path = next_of(path))
-			revalidate(path);
+			misled |= !revalidate(path);
 		bytes -= (size_t)(path - heard);
 		memmove(heard, path, bytes);
 	}
-	_exit(0);
+	_exit(misled ? EXIT_MISLED : 0);
 }
 
 /* As the user of the share, who may look everywhere in it. */
@@ -240,18 +275,21 @@ static void follow_signals(struct hearer *h, int wait_ms)
 		}
 }
 
-/* One that has ended may have left something. */
+/* One that has ended may have left paths. One that has failed has left the cache wrong. */
 static void reap(struct hearer *h)
 {
 	const struct cluster *cluster = h->context.cluster;
 	pid_t pid;
+	int status = 0;
 
-	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		for (size_t i = 0; i < cluster->share_count; i++) {
 			struct asker *asker = &h->asker[i];
 			if (asker->pid != pid)
 				continue;
 			asker->pid = 0;
+			if (status != 0)
+				note_stale(h, &cluster->share[i]);
 			if (has_paths(asker))
 				begin_asking(h, asker, &cluster->share[i]);
 			else

@@ -171,7 +171,8 @@ static void take_named(struct teller *t, uint64_t mask, const struct file_handle
 		tell(t, &t->folder, "");
 		t->folder.names_told = true;
 	}
-	if (mask & OF_FILES)
+	/* A new name too: a php node may have cached that it is missing. */
+	if (mask & (OF_FILES | FAN_CREATE | FAN_MOVED_TO))
 		tell(t, &t->folder, strcmp(name, ".") == 0 ? "" : name);
 	/* The paths that were just told of its files may have led nowhere. */
 	if ((mask & FAN_MOVED_TO) && (mask & FAN_ONDIR))

@@ -201,7 +201,8 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	 * actimeo=2: so old may be what the client knows of a file, where the default is up to a
 	 * minute. A change of a site's code is to be seen on all nodes within 5 s (php.ini). Who is
 	 * told of changes need not ask (changes/changes.h), nor whenever a directory is
-	 * listed (nocto; a file that is opened is asked for in any case).
+	 * listed (nocto; a file that is opened is asked for in any case). Half an hour bounds
+	 * the age of a file that was in use when the node had to forget its cache (forget.h).
 	 *
 	 * timeo, retrans: their product, 15 s, is how long the kernel keeps a connection that is
 	 * not answered (TCP_USER_TIMEOUT, net/sunrpc/xprtsock.c). A takeover has to be over by
@@ -213,7 +214,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 			 "vers=4.%d,proto=tcp,port=%d,%s,timeo=50,retrans=2,rsize=1048576,"
 			 "wsize=1048576,lookupcache=%s,%s,sec=sys,addr=%s,clientaddr=%s%s%s%s",
 			 minor, NFS_PORT, is_root ? "soft" : "hard", stays ? "all" : "pos",
-			 told ? "actimeo=86400,nocto" : "actimeo=2", server, client,
+			 told ? "actimeo=1800,nocto" : "actimeo=2", server, client,
 			 cached ? ",fsc" : "", waits ? ",write=wait" : "",
 			 flags & MS_RDONLY ? ",nosharecache" : "");
 		const struct mounting there = {source, directory, data, flags};
