@@ -119,9 +119,12 @@ static void checkpoint(void)
 	printf("CHECKPOINT %ld\n", flushes(0) - before);
 }
 
-int main(void)
+/* With an argument, the first disk has no cache. */
+int main(int argc, [[maybe_unused]] char **argv)
 {
 	start_machine();
+	if (argc > 1)
+		put("/sys/block/vda/cache_type", "write through");
 	loopback_up();
 	join_disks();
 	mkdir("/data", 0755);

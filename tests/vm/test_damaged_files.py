@@ -13,6 +13,7 @@ import pytest
 from scripted import BLOCK, Scripted, overwrite
 
 SECTOR = 512
+RECORD_COUNTS_AT = 0x32  # of an extent block: l_count and l_next_free_rec
 # In a.example. `pieces` has more extents than its inode can hold. The directories are inline, indexed, and indexed with leaves.
 FILL = """
 mkdir /data/a.example /data/b.example; cd /data/a.example
@@ -85,6 +86,14 @@ def test_each_kind_of_damage_costs_only_its_file(vm, disk):
 
     assert vm.worker(disk, "check").returncode == 0 and vm.errors(disk) == set()
     assert vm.run(disk, "say saved sh -c 'cat /data/lost+found/*/file'")["saved"] == "below"
+
+
+def test_an_extent_block_with_too_many_records_is_damaged(vm, disk):
+    """Its signature is sound. The records were read beyond the block."""
+    overwrite(disk, blocks(vm, disk)["/pieces"] * BLOCK + RECORD_COUNTS_AT, b"\xff" * 4)
+    told = vm.run(disk, f"say read /init as 1001 wc -c /srv/a.example/pieces\n{NEIGHBOUR}")
+    assert "has 65535 of 65535 records" in told["kernel"] and "error" in told["read"]
+    assert (told["neighbour"], told["writable"]) == ("neighbour", "yes")
 
 
 def test_a_walk_that_never_ends_is_not_repeated_for_ever(vm, disk):

@@ -12,26 +12,39 @@ LIBRARIES = {f"/{name}": name for name in ("lib64/ld-linux-x86-64.so.2", "lib/x8
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory):
-    """The console with our modules, and with the stock ones. Only the peer's flushes reach the host's disk, so they are slower."""
-    folder, texts = tmp_path_factory.mktemp("flushes"), []
+def console(tmp_path_factory):
+    """Only the peer's flushes reach the host's disk, so they are slower."""
+    folder = tmp_path_factory.mktemp("flushes")
     parts = make_parts(folder, "flushes.c")
     files = {to: (folder / "root" / name).read_bytes() for to, name in (PROGRAMS | LIBRARIES).items()}
-    for stock in (False, True):
+
+    def run(stock, mode=""):
         initrd(parts, folder / "initrd", stock, ["drbd"], files | {"/var/lock/none": b"", "/var/lib/drbd/none": b""})
         for disk in ("own", "peer"):
             format_disk(parts, folder / disk)
             os.truncate(folder / disk, 132 << 20)
         peer = ["-drive", f"if=none,id=p,file={folder}/peer,format=raw,cache=writeback", "-device", "virtio-blk-pci,drive=p"]
-        texts.append(lines_until(boot(parts, folder / "initrd", folder / "own", "", more=peer), "ENDED\n", 300))
-        assert "ENDED\n" in texts[-1], texts[-1]
-    print(*texts)
-    return texts
+        text = lines_until(boot(parts, folder / "initrd", folder / "own", mode, more=peer), "ENDED\n", 300)
+        print(text)
+        assert "ENDED\n" in text
+        return text
+    return run
+
+
+@pytest.fixture(scope="module")
+def told(console):
+    """With our modules, and with the stock ones."""
+    return console(False), console(True)
 
 
 def test_fsync_returns_when_both_disks_have_flushed(told):
     """How often the stock module returns early depends on the host's disk."""
     assert "EARLY 0\n" in told[0]
+
+
+def test_a_disk_without_a_cache_waits_for_the_cache_of_its_peer(console):
+    """The flushes were dropped above DRBD, so the peer never heard of them."""
+    assert "EARLY 0\n" in console(False, "write-through")
 
 
 def test_a_commit_costs_two_flushes_on_each_disk(told):
