@@ -1,7 +1,7 @@
-"""A cluster is rebuilt from a repository of release 1.10.2, is used, and is lost and rebuilt again.
+"""A cluster is rebuilt from a repository of an earlier release, is used, and is lost and rebuilt again.
 
-released/backups-1.10.2.tar.gz was written by a cluster of processes of 141e51e, with two backups of each of two sites. The machines' part of
-a rebuild is in tests/vm/test_day_two.py.
+Clusters of processes wrote the repositories in stored/, each with two sites: that of 1.10.2 is from 141e51e, and that of 1.12.0 from 96aa9b5e.
+The machines' part of a rebuild is in tests/vm/test_day_two.py.
 """
 
 import contextlib
@@ -37,11 +37,29 @@ def wait_in_settings(h, text):
     wait_for(text, lambda: text in h.restic("dump", "--no-lock", "latest", "/tmp/settings/cluster.conf", "--tag=cluster") or time.sleep(2), 600)
 
 
-def test_old_backups_and_todays_sites_and_keys_come_back_but_not_a_purged_customer(client, monkeypatch, tmp_path):
+def unpack(release, folder, monkeypatch):
     for name, value in peers.RESTIC_ENVIRONMENT.items():
         monkeypatch.setenv(name, value)
-    (tmp_path / "hosting/locks").mkdir(parents=True)
-    subprocess.run(["tar", "-xf", pathlib.Path(__file__).with_name("released") / "backups-1.10.2.tar.gz", "-C", tmp_path / "hosting"], check=True)
+    (folder / "hosting/locks").mkdir(parents=True)
+    subprocess.run(["tar", "-xf", pathlib.Path(__file__).with_name("stored") / f"backups-{release}.tar.gz", "-C", folder / "hosting"], check=True)
+
+
+def test_the_backups_of_the_previous_release_come_back_whole_and_pass_a_proof(client, monkeypatch, tmp_path):
+    unpack("1.12.0", tmp_path, monkeypatch)
+    with rebuilt(client, tmp_path) as h:
+        for site, page in ((A, "released"), (B, "neighbour")):
+            h.run("restore", site, "--yes")
+            h.serves(page, site)
+            assert (h.data / site / "up/größe.txt").read_text() == "umlaut" and (h.data / site / "private").stat().st_mode & 0o777 == 0o600
+        assert (h.data / A / "current").readlink() == pathlib.Path("up")
+        assert h.sql("USE a_example; SELECT HEX(title) FROM titles; SELECT weight = CAST(1.2345678 AS FLOAT), HEX(picture) FROM posts") == [
+            "größe👍".encode().hex().upper(), "1", "00FF27"]
+        assert h.sql("SELECT * FROM b_example.posts, b_forum.topics") == ["main", "extra"]
+        h.run("backup", "prove", B)
+
+
+def test_old_backups_and_todays_sites_and_keys_come_back_but_not_a_purged_customer(client, monkeypatch, tmp_path):
+    unpack("1.10.2", tmp_path, monkeypatch)
     with rebuilt(client, tmp_path) as h:
         for site, page in ((A, "released"), (B, "neighbour")):
             h.run("restore", site, "--yes")

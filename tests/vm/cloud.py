@@ -19,7 +19,7 @@ import threading
 import time
 
 import kernel_faults
-from nodes import BUILD, TOP, wait_for
+from nodes import BUILD, PREVIOUS_RELEASE, TOP, wait_for
 
 sys.path.append(os.path.join(TOP, "image"))
 from baking import archive  # noqa: E402
@@ -106,7 +106,7 @@ def stock_debian(release=12):
     return folder
 
 
-def released_package(commit):
+def released_package(commit=PREVIOUS_RELEASE):
     """The Debian package of a release, from this repository's history."""
     folder = CACHE / f"release-{commit}"
     if not any(folder.glob("*.deb")):

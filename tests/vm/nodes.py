@@ -38,6 +38,7 @@ SHARES = {"a.example": ("10.77.0.101", "data1"), "b.example": ("10.77.0.102", "d
 PORTS = {"a.example": 9001, "b.example": 9002}  # of their PHP workers
 USERS = {"a.example": 1001, "b.example": 1002}
 HOME = {"data1": "serve@nfs-a", "data2": "serve@nfs-b", "web1": "address@web"}  # who shows which address
+PREVIOUS_RELEASE = "96aa9b5e"
 DEADLINE_S = 120
 BOOT_S = 300  # all that a machine runs is translated first
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again

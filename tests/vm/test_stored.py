@@ -1,6 +1,7 @@
 """What an earlier release has stored is opened whole. tests/vm/stored holds the state directory of a demo that the named commit wrote, and
 powered off in order; another one is made by `tar --zstd -cf … cluster disks` in such a directory, without the disks of the cache."""
 
+import base64
 import contextlib
 import hashlib
 import http.client
@@ -225,3 +226,29 @@ def test_format_8_serves_after_reflinks_have_damaged_it(monkeypatch):
         cluster.demo("kill", "data1")
         is_whole()
         assert "read-only" not in cluster.ctl("data2", "why").out
+
+
+def test_format_9_keeps_files_rows_and_the_rules_of_a_site_without_apache(monkeypatch):
+    monkeypatch.setenv("DEMO_OPTIONS", "")
+    with unpacked(9, plain=False) as cluster:
+        def ask(path, secure=False, **headers):
+            connection = (http.client.HTTPSConnection("127.0.0.1", cluster.port + recipe.HTTPS_ABOVE, context=ssl._create_unverified_context())
+                          if secure else http.client.HTTPConnection("127.0.0.1", cluster.port))
+            with contextlib.closing(connection):
+                connection.timeout = DEADLINE_S
+                connection.request("GET", path, headers={"Host": "shop.example", **headers})
+                return connection.getresponse()
+
+        cluster.up("--database")
+        cluster.wait_home(600)
+        for site in ("a.example", "shop.example"):
+            for path, words in (("/note.txt", "stored-by-96aa9b5e"),
+                                ("/sql.php?q=SELECT COUNT(*), SUM(id), GROUP_CONCAT(DISTINCT HEX(note)) FROM orders",
+                                 f"900 405450 {'größe 👍'.encode().hex().upper()}")):
+                wait_for(f"{site}{path}", lambda: cluster.get(urllib.parse.quote(path, "/?="), site)[1].split() == words.split(), 600)
+        assert ask("/note.txt").headers["X-Stored"] == "96aa9b5e" and ask("/gone").status in (301, 302)
+        assert ask("/old.bak").status == ask("/note.txt", **{"User-Agent": "EvilBot"}).status == 403
+        assert [ask("/members/list.txt").status, ask("/members/list.txt", True).status] == [301, 401]
+        login = "Basic " + base64.b64encode(b"member:open").decode()
+        wait_for("the login", lambda: ask("/members/list.txt", True, Authorization=login).status == 200)
+        was_not_copied_anew(cluster)
