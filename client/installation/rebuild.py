@@ -71,7 +71,7 @@ class Rebuild:
         order.top = cluster_file.without(order.top, ["backup"]) + cluster_file.without(self.top, ["backup", *given])
         order.top += f"backup = {self.repository}\n"
         # What a file without the keys means.
-        order.top += defaults.missing(order.top, {"php-version": "8.2", "private-networks": "open", "port-25": "open"})
+        order.top += defaults.missing(order.top, {"php-version": "8.2", "port-25": "open"})
         order.site = next(iter(self.sites))
         order.sites = "".join(cluster_file.without(section, ["address", "seed", "suspended"]).rstrip()
                               + f"\naddress = nfs-{'ab'[number % 2]}\nsuspended = empty\n\n" for number, section in enumerate(self.sites.values()))

@@ -32,17 +32,17 @@ def connects(user, address, port):
     return subprocess.run(["bash", "-c", f": </dev/tcp/{address}/{port}"], user=user, check=False).returncode == 0
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_a_site_of_a_new_cluster_reaches_only_the_private_addresses_that_it_needs(client, is_new):  # noqa: F811
+@pytest.mark.parametrize("is_open", [False, True])
+def test_a_site_reaches_only_the_private_addresses_that_it_needs(client, is_open):  # noqa: F811
     text = planned(client, EXAMPLE + "web-address = 10.9.0.80\nnameserver = 10.9.0.53\nsites-may-reach = 10.9.0.7\n")
     needed = {("10.9.0.80", 80), ("10.9.0.53", 53), ("10.9.0.7", 6379), ("192.0.2.1", 6379), ("127.0.0.1", 6379)}
     targets = needed | {("10.9.0.80", 6379), ("10.9.0.53", 80), ("100.64.0.1", 80), ("172.31.0.1", 80), ("192.168.0.1", 6379)}
-    with inside_php_node(text if is_new else text.replace("private-networks = closed", "")), contextlib.ExitStack() as stack:
+    with inside_php_node("private-networks = open\n" * is_open + text), contextlib.ExitStack() as stack:
         for address, port in targets:
             subprocess.run(["ip", "address", "replace", address, "dev", "lo"], check=True)
             stack.enter_context(socket.create_server((address, port)))
         assert all(connects(0, *target) for target in targets)
-        assert {target for target in targets if connects(1001, *target)} == (needed if is_new else targets)
+        assert {target for target in targets if connects(1001, *target)} == (targets if is_open else needed)
 
 
 def test_a_site_does_not_reach_the_settings_port_of_an_endpoint(client):  # noqa: F811

@@ -206,7 +206,7 @@ def test_pages_files_and_hosts():
         s.wait_state("lighttpd", "ready")
         s.wait_state("php-cgi@a.example", "ready")
         assert s.get("/") == (200, "A php1 1001")
-        assert s.get("/", "nobody.example") == (200, "A php1 1001")
+        assert s.get("/", "127.0.0.1") == (200, "A php1 1001")
         assert s.get("/", "b.example") == (200, "B 1002")
         assert s.get("/", "www.b.example:80") == (200, "B 1002")
         assert s.get("/file.txt") == (200, "static A")

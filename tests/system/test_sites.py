@@ -83,7 +83,7 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices():
         with open(os.path.join(s.config, "cluster.conf"), encoding="utf-8") as file:
             before = file.read()
         with Inside(f"/proc/{s.main_pid()}/ns/net"), Visitor() as visitor:
-            assert said("c.example") == (200, "A")  # who is not known gets the first site
+            assert said("c.example")[0] == 404
             done = reload_with(s, before, SITE)
             assert "started php-cgi@c.example" in done and not [line for line in done if line.startswith("restarted")]
             wait_for("the new site", lambda: said("c.example") == (200, "C 1003 134217728"))

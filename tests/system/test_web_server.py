@@ -242,10 +242,16 @@ def site(request):
     ("a.example", "a"), ("www.a.example", "a"), ("b.example", "b"), ("B.Example:8080", "b"), ("www.b.example", "b"),
     ("shop.example", "b"), ("xn--mnchen-3ya.example", "b"), ("new.shop.example", "b"),
     ("blog.shop.example", "c"),  # c says so itself, which counts for more than b's wildcard
-    ("very.new.shop.example", "a"), ("xshop.example", "a"), ("a-example", "a"), ("nobody.example", "a"), ("127.0.0.1", "a"),
+    ("a-example", "a"), ("127.0.0.1", "a"), ("127.0.0.1:8080", "a"), ("[::1]", "a"),
 ])
 def test_each_host_name_has_one_site(site, host, share):
     assert site.ask("/name.txt", host=host).body.decode() == f"{share}.example"
+
+
+@pytest.mark.parametrize("host", ["very.new.shop.example", "xshop.example", "nobody.example:80", "1.2.example"])
+def test_the_first_site_does_not_get_the_clients_of_another_domain(site, host):
+    """It got those of a removed site, with their cookies and passwords."""
+    assert [site.ask(path, host=host).status for path in ("/", "/name.txt", "/index.php", "/a.example/name.txt")] == 4 * [404]
 
 
 @pytest.mark.parametrize("proxy, seen", [("127.0.0.9", "203.0.113.7"), ("127.0.0.8", "127.0.0.8")])

@@ -33,8 +33,9 @@ def test_each_site_is_mounted_on_all_php_and_web_nodes(plain):
     assert {name: member["address"] for name, member in plain.members("web1").items()} == NODES
 
 
-def test_an_unknown_host_gets_the_first_site(plain):
-    assert plain.page(host="nobody.invalid")["host"] == "a.example"
+def test_only_a_request_without_a_domain_gets_the_first_site(plain):
+    assert plain.page(host="127.0.0.1")["host"] == "a.example"
+    assert plain.get(host="nobody.invalid")[0] == 404
 
 
 def test_requests_are_spread_over_both_php_nodes(plain):

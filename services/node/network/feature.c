@@ -142,13 +142,13 @@ static const struct key top_keys[] = {
 	{"sites-may-reach", "none",
 	 "private, link-local, metadata or cluster addresses that the firewall opens to all sites",
 	 REPEATS, .at = AT(sites_may_reach), .each = value_network4, .none = "none"},
-	{"private-networks", "`open`",
-	 "`closed`: the firewall keeps sites from private IPv4 addresses", 0, KIND_EITHER,
+	{"private-networks", "`closed` with the tunnel",
+	 "`open`: the firewall lets sites connect to private IPv4 addresses", 0, KIND_EITHER,
 	 .at = AT(closes_private), .words = "open closed"},
 	{0},
 };
 
-static const struct network_settings defaults = {.port = 7948};
+static const struct network_settings defaults = {.port = 7948, .closes_private = true};
 
 /* NULL: nothing. */
 static const char *node_problem(const struct cluster *cluster, size_t index)
@@ -196,7 +196,7 @@ static void resolve(struct parser *parser)
 						  "found an endpoint or a card with IPv6, expected "
 						  "network = wireguard too");
 		if (settings->operator_from.count || settings->sites_may_reach.count ||
-		    settings->closes_private)
+		    (settings->closes_private && cluster_key_user(cluster, "private-networks")))
 			config_report_add(
 				parser->report, parser->file, 0,
 				"found operator-from, sites-may-reach or private-networks, "
@@ -387,8 +387,13 @@ static const struct worker workers[] = {
 	{0},
 };
 
+static bool closes_private(const struct cluster *cluster)
+{
+	return network_settings(cluster)->closes_private;
+}
+
 static const struct override_rule override_rules[] = {
-	{"private-networks", {"network/firewall.nft.in:%{firewall.private"}, NULL},
+	{"private-networks", {"network/firewall.nft.in:%{firewall.private"}, closes_private},
 	{0},
 };
 

@@ -217,8 +217,8 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 
 	if (!site)
 		return NULL;
-	if (!web_settings(cluster)->refuses_unknown_hosts && cluster->share_count > 1 &&
-	    site == &cluster->share[0])
+	if (web_settings(cluster)->unknown_hosts == UNKNOWN_FIRST_SITE &&
+	    cluster->share_count > 1 && site == &cluster->share[0])
 		log_warnx("warning: %s becomes the first site, and gets the requests for unknown "
 			  "host names",
 			  cluster->share[1].host);

@@ -249,7 +249,7 @@ static int make_default(const struct https *https)
 	snprintf(path, sizeof(path), "%s/.default.pem", https->place);
 	snprintf(from, sizeof(from), "%s/%s.pem", https->place,
 		 https->context.cluster->share[0].name);
-	const bool neutral = web_settings(https->context.cluster)->refuses_unknown_hosts;
+	const bool neutral = web_settings(https->context.cluster)->unknown_hosts == UNKNOWN_REFUSE;
 	ssize_t n = neutral ? -1 : get(from, text);
 	if (n <= 0 && !neutral && access(path, F_OK) == 0)
 		return 0;

@@ -298,10 +298,10 @@ const struct key web_top_keys[] = {
 	{"front-proxy", "`no`",
 	 "`yes` puts nginx in front of lighttpd; `idle-stop` and `page-cache` imply it", 0,
 	 KIND_BOOL, .at = AT(front), .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
-	{"unknown-hosts", "`first-site`",
-	 "what a request for a host name of no site gets: `first-site`, or `refuse` (status 404; "
-	 "implies `front-proxy`)",
-	 0, KIND_EITHER, .at = AT(refuses_unknown_hosts), .words = "first-site refuse",
+	{"unknown-hosts", "`by-address`",
+	 "requests for no site that the first site gets: `by-address`, all with `first-site`, none "
+	 "with `refuse` (implies `front-proxy`)",
+	 0, KIND_ENUM, .at = AT(unknown_hosts), .words = "by-address first-site refuse",
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"htaccess-deny", "`no`",
 	 "`yes`: a `.htaccess` that denies everything closes its folder, also without `htaccess`",

@@ -69,15 +69,13 @@ bool site_names(struct arena *arena, const struct cluster_share *share, struct w
 	return good;
 }
 
-char *site_hosts(struct arena *arena, const struct cluster *cluster,
-		 const struct cluster_share *share)
+char *site_own_hosts(struct arena *arena, const struct cluster *cluster,
+		     const struct cluster_share *share)
 {
 	struct words names = {0};
 	char *text = NULL;
 	size_t size = 0;
 
-	if (share == &cluster->share[0])
-		return arena_strndup(arena, ".*", 2);
 	FILE *out = site_names(arena, share, &names) ? open_memstream(&text, &size) : NULL;
 	if (!out)
 		return NULL;
@@ -90,6 +88,13 @@ char *site_hosts(struct arena *arena, const struct cluster *cluster,
 			fprintf(out, "\\Q%s\\E", names.word[i]);
 	}
 	return finish(arena, out, &text, &size);
+}
+
+char *site_hosts(struct arena *arena, const struct cluster *cluster,
+		 const struct cluster_share *share)
+{
+	return share == &cluster->share[0] ? arena_strndup(arena, ".*", 2)
+					   : site_own_hosts(arena, cluster, share);
 }
 
 /* A text in which $ and % stand for themselves. */

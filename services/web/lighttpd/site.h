@@ -28,6 +28,9 @@ bool site_names(struct arena *arena, const struct cluster_share *share, struct w
  */
 char *site_hosts(struct arena *arena, const struct cluster *cluster,
 		 const struct cluster_share *share);
+/* The same, but only its own names also for the first site. */
+char *site_own_hosts(struct arena *arena, const struct cluster *cluster,
+		     const struct cluster_share *share);
 /*
  * Only an operator's copy of an earlier lighttpd.conf.in uses the next two.
  *

@@ -35,6 +35,13 @@ static bool read_hosts(struct expansion *e)
 	return variable_add(e, site_hosts(e->arena, e->cluster, e->site));
 }
 
+static bool read_only_hosts(struct expansion *e)
+{
+	return e->site != &e->cluster->share[0] ||
+	       web_settings(e->cluster)->unknown_hosts == UNKNOWN_FIRST_SITE ||
+	       variable_add(e, site_own_hosts(e->arena, e->cluster, e->site));
+}
+
 static bool add_redirects(struct expansion *e, bool of_paths)
 {
 	const struct words *redirects = &web_site(e->site)->redirects;
@@ -188,6 +195,7 @@ const struct variable web_variables[] = {
 	{"share.balance", OF_SITE, FORM_TEXT, .at = offsetof(struct web_site, balance)},
 	{"share.names", OF_SITE, FORM_LIST, .read = read_names},
 	{"share.hosts", OF_SITE, FORM_VALUE, .read = read_hosts},
+	{"share.only-hosts", OF_SITE, FORM_LIST, .read = read_only_hosts},
 	{"share.redirects", OF_SITE, FORM_LIST, .read = read_redirects},
 	{"share.moved-hosts", OF_SITE, FORM_LIST, .read = read_moved_hosts},
 	{"share.headers", OF_SITE, FORM_LIST, .read = read_headers},

@@ -66,7 +66,7 @@ static void resolve(struct parser *parser)
 	const struct cluster *cluster = parser->cluster;
 	struct web_settings *web = web_settings(cluster);
 
-	web->front |= web->refuses_unknown_hosts || web->client_connections ||
+	web->front |= web->unknown_hosts == UNKNOWN_REFUSE || web->client_connections ||
 		      cluster->idle_stop_ms || cluster_any_site(cluster, needs_nginx);
 	for (size_t i = 0; i < cluster->share_count; i++)
 		cluster->share[i].behind_nginx = web->front;

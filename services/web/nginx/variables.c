@@ -130,8 +130,10 @@ static bool read_hosts(struct expansion *e)
 
 static bool read_default(struct expansion *e)
 {
-	const bool has_default =
-		e->cluster->share_count && !web_settings(e->cluster)->refuses_unknown_hosts;
+	const unsigned unknown = web_settings(e->cluster)->unknown_hosts;
+	const bool has_default = e->cluster->share_count && (strcmp(e->name, "front.default") == 0
+								     ? unknown == UNKNOWN_FIRST_SITE
+								     : unknown != UNKNOWN_REFUSE);
 
 	return variable_add(e, has_default ? e->cluster->share[0].name : ".default");
 }
@@ -328,6 +330,7 @@ const struct variable nginx_variables[] = {
 	{"front.passwords", OF_CLUSTER, FORM_LIST, .read = read_sites},
 	{"front.hosts", OF_CLUSTER, FORM_LIST, .read = read_hosts},
 	{"front.wildcards", OF_CLUSTER, FORM_LIST, .read = read_hosts},
+	{"front.by-address", OF_CLUSTER, FORM_VALUE, .read = read_default},
 	{"front.default", OF_CLUSTER, FORM_VALUE, .read = read_default},
 	{"front.post-sizes", OF_CLUSTER, FORM_LIST, .read = read_post_sizes},
 	{"front.port-groups", OF_CLUSTER, FORM_LIST, .read = read_port_groups},
