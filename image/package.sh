@@ -37,6 +37,7 @@ put_documents() {
 	local documents=usr/share/doc/$NAME
 	packed usr/share/man/man8/supervisor.8.gz <"$TOP/docs/supervisor.8"
 	put 644 "$TOP/README.md" "$documents/README.md"
+	put 644 "$TOP/CHANGELOG.md" "$documents/CHANGELOG.md"
 	install -D -m 644 -t "$ROOT/$documents/services/operation/monitor" "$TOP"/services/operation/monitor/{alerts.yml,grafana.json}
 	ln -s operation/monitor "$ROOT/$documents/services/monitor" # a Prometheus may name this path
 	(cd "$TOP" && find docs -type f -exec install -D -m 644 {} "$ROOT/$documents/{}" \;)
