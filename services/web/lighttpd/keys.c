@@ -299,8 +299,8 @@ const struct key web_top_keys[] = {
 	 "`yes` puts nginx in front of lighttpd; `idle-stop` and `page-cache` imply it", 0,
 	 KIND_BOOL, .at = AT(front), .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"unknown-hosts", "`by-address`",
-	 "requests for no site that the first site gets: `by-address`, all with `first-site`, none "
-	 "with `refuse` (implies `front-proxy`)",
+	 "requests for no site that the first site gets: `by-address`, `first-site` (all) or "
+	 "`refuse` (none)",
 	 0, KIND_ENUM, .at = AT(unknown_hosts), .words = "by-address first-site refuse",
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"htaccess-deny", "`no`",
