@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "src/syntax/environment_names.h"
+#include "src/syntax/values.h"
 
 enum service_key_flag {
 	LIVE = 1 << KEY_FLAGS, /* for the supervising process alone: can change under a running
@@ -370,6 +371,19 @@ static bool is_bind_port(const struct place *place, const char *word)
 	return strcmp(word, "0") == 0 || key_port(place, word);
 }
 
+static bool is_destination(const struct place *place, const char *word)
+{
+	struct listen_def endpoint;
+	struct in_addr address;
+
+	if (!strchr(word, '.'))
+		return key_port(place, word);
+	if (!strchr(word, ':'))
+		return value_ipv4(place, word, &address);
+	return (*word != '[' && internet_address(word, &endpoint)) ||
+	       place_expected(place, word, "an address and a port, such as 192.0.2.1:53");
+}
+
 #define DEF(field)   offsetof(struct service_draft, def.field)
 #define DRAFT(field) offsetof(struct service_draft, field)
 
@@ -609,8 +623,9 @@ const struct key service_keys[] = {
 	 SOME | LISTS | NONE, .at = DEF(cage.bind_ports), .each = is_bind_port,
 	 .most = CAGE_PORTS_MAX, .cage = 1u << CAGE_TCP_BIND},
 	{"tcp-connect", "any",
-	 "TCP ports or ranges (`8000-8999`) that the service may connect to, at most 64, or `none`",
-	 SOME | LISTS | NONE, .at = DEF(cage.connect_ports), .each = key_port,
+	 "TCP ports, ranges (`8000-8999`) or IPv4 `ADDRESS[:PORT]` that the service may connect "
+	 "to, at most 64, or `none`",
+	 SOME | LISTS | NONE, .at = DEF(cage.connect_ports), .each = is_destination,
 	 .most = CAGE_PORTS_MAX, .cage = 1u << CAGE_TCP_CONNECT},
 	{"deny-ports", "none",
 	 "ports that the service may not connect or send datagrams to, on any address; at most 64",

@@ -355,7 +355,11 @@ static unsigned if_family(const struct subject *s, const struct question *q)
 /* Some of them being denied is half of it. */
 static unsigned if_connects(const struct subject *s, const struct question *q)
 {
-	if (s->def->private_network || is_on(s, CAGE_TCP_CONNECT) || !if_family(s, q))
+	const struct words *ports = &s->def->cage.connect_ports;
+	const bool lists_all = ports->count > 0 && strcmp(ports->word[0], "1-65535") == 0;
+
+	if (s->def->private_network || (is_on(s, CAGE_TCP_CONNECT) && !lists_all) ||
+	    !if_family(s, q))
 		return 0;
 	return is_on(s, CAGE_DENY_PORTS) ? 5 : FULLY;
 }

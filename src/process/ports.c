@@ -1,11 +1,13 @@
 #include "src/process/ports.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -15,7 +17,7 @@
 #define MAP_CALL_INSNS 9
 #define INSNS_MAX      (2 * CAGE_PORTS_MAX * PER_PORT + 48)
 
-enum { CONTEXT = BPF_REG_1, PORT = BPF_REG_2, TYPE = BPF_REG_3 };
+enum { CONTEXT = BPF_REG_1, PORT = BPF_REG_2, TYPE = BPF_REG_3, ADDRESS = BPF_REG_4 };
 
 struct program {
 	struct bpf_insn insn[INSNS_MAX];
@@ -35,10 +37,40 @@ static void add_return(struct program *program, bool allowed)
 	add(program, BPF_INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0));
 }
 
-/* The end of it for these ports. Each word is a number, or FIRST-LAST. */
+static size_t count_addresses(const struct words *words)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < words->count; i++)
+		count += strchr(words->word[i], '.') != NULL;
+	return count;
+}
+
+/* Allows the words that are ADDRESS or ADDRESS:PORT. */
+static void add_addresses(struct program *program, const struct words *words)
+{
+	const uint8_t unless = BPF_JMP32 | BPF_JNE | BPF_K;
+
+	for (size_t i = 0; i < words->count; i++) {
+		const char *word = words->word[i], *port = strchr(word, ':');
+		char text[INET_ADDRSTRLEN] = "";
+		struct in_addr address;
+		memcpy(text, word, MIN(strcspn(word, ":"), sizeof(text) - 1));
+		if (inet_pton(AF_INET, text, &address) != 1)
+			continue;
+		add(program, BPF_INSN(unless, ADDRESS, 0, port ? 3 : 2, address.s_addr));
+		if (port)
+			add(program, BPF_INSN(unless, PORT, 0, 2, strtoul(port + 1, NULL, 10)));
+		add_return(program, true);
+	}
+}
+
+/* The end of it for the words that are a port, or FIRST-LAST. */
 static void add_ports(struct program *program, const struct words *ports, bool allowed)
 {
 	for (size_t i = 0; i < ports->count; i++) {
+		if (strchr(ports->word[i], '.'))
+			continue;
 		char *end = NULL;
 		const unsigned long first = strtoul(ports->word[i], &end, 10);
 		const unsigned long last = *end == '-' ? strtoul(end + 1, NULL, 10) : first;
@@ -111,7 +143,7 @@ static void add_count(struct program *program, uint32_t port, int map)
 	add_return(program, false);
 }
 
-/* PORT stays what the service has named, so the rules judge that. */
+/* ADDRESS and PORT stay what the service has named, so the rules judge that. */
 static void add_redirect(struct program *program, const struct cage *cage)
 {
 	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W, store = BPF_STX | BPF_MEM | BPF_W,
@@ -130,10 +162,26 @@ static void add_redirect(struct program *program, const struct cage *cage)
 	add(program, BPF_INSN(store, CONTEXT, BPF_REG_0, port, 0));
 }
 
-/* Any socket is refused those of `deny`; a TCP one, if `only` is not NULL, all but those.
- * `redirect` may be NULL. */
+/* Refuses a TCP socket all else. A list that has addresses leaves other sockets only these. */
+static void add_only(struct program *program, const struct words *only, bool is_ipv4)
+{
+	const size_t addresses = count_addresses(only);
+
+	if (is_ipv4)
+		add_addresses(program, only);
+	if (addresses > 0) {
+		add(program, BPF_INSN(BPF_JMP | BPF_JEQ | BPF_K, TYPE, 0, 2, SOCK_STREAM));
+		add_return(program, false);
+	}
+	add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, TYPE, 0,
+			      (int)(only->count - addresses) * PER_PORT + 2, SOCK_STREAM));
+	add_ports(program, only, true);
+	add_return(program, false);
+}
+
+/* Any socket is refused the ports of `deny`. `only` and `redirect` may be NULL. */
 static void write_program(struct program *program, const struct words *deny,
-			  const struct words *only, const struct cage *redirect)
+			  const struct words *only, const struct cage *redirect, bool is_ipv4)
 {
 	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W;
 
@@ -141,15 +189,14 @@ static void write_program(struct program *program, const struct words *deny,
 	add(program, BPF_INSN(load, PORT, CONTEXT, offsetof(struct bpf_sock_addr, user_port), 0));
 	add(program, BPF_INSN(BPF_ALU | BPF_END | BPF_TO_BE, PORT, 0, 0, 16));
 	add(program, BPF_INSN(load, TYPE, CONTEXT, offsetof(struct bpf_sock_addr, type), 0));
+	if (is_ipv4)
+		add(program,
+		    BPF_INSN(load, ADDRESS, CONTEXT, offsetof(struct bpf_sock_addr, user_ip4), 0));
 	if (redirect)
 		add_redirect(program, redirect);
 	add_ports(program, deny, false);
-	if (only) {
-		add(program, BPF_INSN(BPF_JMP | BPF_JNE | BPF_K, TYPE, 0,
-				      (int)only->count * PER_PORT + 2, SOCK_STREAM));
-		add_ports(program, only, true);
-		add_return(program, false);
-	}
+	if (only)
+		add_only(program, only, is_ipv4);
 }
 
 /* The programs' name has the port and the limit. While it stays, so does the map. */
@@ -175,7 +222,7 @@ static int count_in_slice(const struct cage *cage, int slice)
 		return errno;
 	write_release(&program, map);
 	int result = bpf_shared_attach(slice, hook[0], program.insn, program.used);
-	write_program(&program, &none, NULL, NULL);
+	write_program(&program, &none, NULL, NULL, false);
 	add_count(&program, cage->counted_port, map);
 	add_return(&program, true);
 	for (size_t i = 1; result == 0 && i < hooks; i++)
@@ -205,7 +252,8 @@ int ports_attach(const struct service_def *service, int cgroup_fd)
 		   connect = cage->on >> CAGE_TCP_CONNECT & 1,
 		   counts = cage->on >> CAGE_TCP_CONNECTIONS & 1 && !service->slice.name,
 		   redirects = cage->on >> CAGE_TCP_REDIRECT & 1;
-	const struct words *denied = deny ? &cage->denied_ports : &none;
+	const struct words *denied = deny ? &cage->denied_ports : &none,
+			   *only = connect ? &cage->connect_ports : NULL;
 	const struct {
 		uint32_t type;
 		bool wanted;
@@ -213,13 +261,11 @@ int ports_attach(const struct service_def *service, int cgroup_fd)
 	} rule[] = {
 		{BPF_CGROUP_INET4_BIND, bind, &none, &cage->bind_ports},
 		{BPF_CGROUP_INET6_BIND, bind, &none, &cage->bind_ports},
-		{BPF_CGROUP_INET4_CONNECT, connect || deny || counts || redirects, denied,
-		 connect ? &cage->connect_ports : NULL},
-		{BPF_CGROUP_INET6_CONNECT, connect || deny || counts, denied,
-		 connect ? &cage->connect_ports : NULL},
+		{BPF_CGROUP_INET4_CONNECT, connect || deny || counts || redirects, denied, only},
+		{BPF_CGROUP_INET6_CONNECT, connect || deny || counts, denied, only},
 		/* Datagrams need no connect(2). */
-		{BPF_CGROUP_UDP4_SENDMSG, deny, denied, NULL},
-		{BPF_CGROUP_UDP6_SENDMSG, deny, denied, NULL},
+		{BPF_CGROUP_UDP4_SENDMSG, connect || deny, denied, only},
+		{BPF_CGROUP_UDP6_SENDMSG, connect || deny, denied, only},
 	};
 
 	if (cgroup_fd < 0) {
@@ -233,7 +279,9 @@ int ports_attach(const struct service_def *service, int cgroup_fd)
 		if (!rule[i].wanted)
 			continue;
 		write_program(&program, rule[i].deny, rule[i].only,
-			      redirects && rule[i].type == BPF_CGROUP_INET4_CONNECT ? cage : NULL);
+			      redirects && rule[i].type == BPF_CGROUP_INET4_CONNECT ? cage : NULL,
+			      rule[i].type == BPF_CGROUP_INET4_CONNECT ||
+				      rule[i].type == BPF_CGROUP_UDP4_SENDMSG);
 		if (map >= 0 && (rule[i].type == BPF_CGROUP_INET4_CONNECT ||
 				 rule[i].type == BPF_CGROUP_INET6_CONNECT))
 			add_count(&program, cage->counted_port, map);

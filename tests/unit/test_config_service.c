@@ -612,6 +612,9 @@ static const struct refused refused[] = {
 	ROW("deny-ports =" SIXTEEN SIXTEEN SIXTEEN SIXTEEN " 1",
 	    "deny-ports: found 65 words, expected at most 64"),
 	ROW("tcp-connect = http", "tcp-connect: found \"http\", expected a number from 1 to 65535"),
+	ROW("tcp-connect = 192.0.2.1:dns",
+	    "tcp-connect: found \"192.0.2.1:dns\", expected an address and a port, such as "
+	    "192.0.2.1:53"),
 	ROW("address-families = AF_INET AF_APPLETALK",
 	    "address-families: found \"AF_APPLETALK\", expected none, or AF_UNIX, AF_INET, "
 	    "AF_INET6, AF_NETLINK …"),
