@@ -39,6 +39,7 @@ static const struct option options[] = {
 	{"--listed", NULL, NULL, PLACE(listed), "only the paths of the input, each ended by NUL"},
 	{"--no-wait", NULL, NULL, PLACE(no_wait), "do not wait for the result"},
 	{"--node", "NAME", NULL, PLACE(node), "act as this node of cluster.conf"},
+	{"--old-data", NULL, NULL, PLACE(old_data), "give a removed site's data to the new one"},
 	{"--path", "PATH", NULL, PLACE(path), "only this file or directory; / for all files"},
 	{"--pause", "SECONDS", NULL, PLACE(for_client), "time for a load balancer to notice (60)"},
 	{"--problems", NULL, NULL, PLACE(problems), "only the sites that have a problem"},

@@ -11,7 +11,7 @@
 struct client_options {
 	bool json, help, force, no_wait, check, follow, kexec, as_default, yes, replace, stats,
 		watch, back, cluster, database, discard, interim, keys, listed, problems, purged,
-		suspended;
+		suspended, old_data;
 	bool brief;	     /* no option: `apply` omits what each node would start */
 	const char *run_dir; /* --run=DIR, $SUPERVISOR_RUN, /run/supervisor */
 	const char *lines, *profile, *node, *accounts, *config, *link, *program;

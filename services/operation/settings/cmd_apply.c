@@ -1,5 +1,5 @@
 /*
- * supervisor apply FILE|DIR|- [--yes] [--force]; supervisor apply --back [--yes] [--force], on a
+ * supervisor apply FILE|DIR|- [--old-data] [--yes] [--force]; supervisor apply --back [--yes] [--force], on a
  * data node: gives all nodes of the cluster another cluster.conf, or that with services and
  * profiles. This file makes the new settings; writer.c applies them.
  */

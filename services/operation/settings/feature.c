@@ -3,7 +3,7 @@
 #include "src/cli/verbs.h"
 
 static const struct verb verbs[] = {
-	{"apply", cmd_apply, "FILE|DIR|- [--yes] [--force]",
+	{"apply", cmd_apply, "FILE|DIR|- [--old-data] [--yes] [--force]",
 	 "change the configuration of all nodes", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
 	{"apply", cmd_apply, "--back [--yes] [--force]", "undo your last apply", .role = VERB_ADMIN,

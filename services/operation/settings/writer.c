@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "services/operation/settings/compare.h"
 #include "services/operation/settings/settings.h"
@@ -89,6 +90,32 @@ static bool read_present(struct writer *writer, struct version *present)
 	       (present->number > 0 || bundle_read(&present->bundle, path) == 0);
 }
 
+/*
+ * A removed site keeps its data under its short name, and its directory is the last to be purged.
+ * --force does not count: scripts give it for other reasons.
+ */
+static const char *find_old_data(struct writer *writer, const struct cluster *old,
+				 const struct cluster *new)
+{
+	static char why[2 * NAME_BYTES + 160];
+	char path[sizeof("/data/") + NAME_BYTES];
+
+	if (writer->options->old_data || writer->options->back)
+		return NULL;
+	for (size_t i = 0; i < new->share_count; i++) {
+		const char *name = new->share[i].name;
+		snprintf(path, sizeof(path), "/data/%s", name);
+		if (cluster_find_share(old, name) || (access(path, F_OK) < 0 && errno == ENOENT))
+			continue;
+		snprintf(why, sizeof(why),
+			 "a removed site with the short name %s still has its data. `site purge "
+			 "%s` deletes it; --old-data gives it to the new site",
+			 name, name);
+		return why;
+	}
+	return NULL;
+}
+
 /* Why a feature refuses the change. NULL: none does, and they have logged their warnings. */
 static const char *ask_features(struct writer *writer, const struct bundle *bundle, bool warn)
 {
@@ -100,7 +127,7 @@ static const char *ask_features(struct writer *writer, const struct bundle *bund
 	const struct cluster *b = new.text ? cluster_parse(&writer->arena, "cluster.conf", new.text,
 							   new.size, &ignored)
 					   : NULL;
-	const char *why = NULL;
+	const char *why = a && b ? find_old_data(writer, a, b) : NULL;
 
 	for (size_t i = 0; b && !why && features[i]; i++)
 		if (features[i]->refuse_change)
