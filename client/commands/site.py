@@ -179,7 +179,8 @@ def describe(inquiry: Inquiry, site: Row) -> Row:
     jobs: dict[str, Callable[[], Any]] = {"requests": lambda: requests(inquiry, site, parts["certificate"]), "log": lambda: logs(inquiry, name),
                                           "limits": lambda: limits(inquiry, name, [one["node"] for one in runs["php"]])}
     parts |= {key: future.result() for future, key in for_each(list(jobs), lambda key: jobs[key]()).items()}
-    return {"site": name, "host": site.get("host", name), "suspended": site.get("suspended"), "runs": runs, **parts,
+    return {"site": name, "host": site.get("host", name), "suspended": site.get("suspended"), "arriving": bool(site.get("arriving")),
+            "runs": runs, **parts,
             "problems": inquiry.problems.get(name, []),
             "cluster_problems": [problem["text"] for problem in inquiry.health["problems"] if problem["level"] == health.CRITICAL],
             "missing": sorted(set(inquiry.missing))}

@@ -86,8 +86,11 @@ def log(rows: list[Row]) -> Iterator[str]:
 
 def lines(report: Row) -> Iterator[str]:
     count = len(report["problems"]) + len(report["cluster_problems"])
-    state = ["suspended"] * bool(report["suspended"]) + [f"{count} problem{'s' * (count > 1)}" if count else "no alarm"]
+    state = [word for word in ("suspended", "arriving") if report[word]] + [f"{count} problem{'s' * (count > 1)}" if count else "no alarm"]
     yield f"{report['host']}: {', '.join(state)}"
+    if report["arriving"]:
+        yield "It has no tasks, database events, mail or outgoing connections until one of its names leads here,"
+        yield f"or until you run `site set {report['host']} arriving=no`."
     yield from (f"CRITICAL: {text}" for text in report["cluster_problems"])
     yield from (f"PROBLEM: {problem['kind']}: {problem['text']}" for problem in report["problems"])
     yield ""

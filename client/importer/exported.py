@@ -172,7 +172,7 @@ class Export:
         """As if the operator had given them all. `new-site` adds only limits."""
         keys = {key: [""] for key in OF_OWNER if key != "closed"}
         for key, values in self.keys.items():
-            if key == "suspended":
+            if key in ("suspended", "arriving"):
                 continue
             if trusted or key in OF_OWNER or key in ("mail", "outgoing") and values == ["none"]:
                 keys[key] = values

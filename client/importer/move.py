@@ -1,9 +1,9 @@
 """Moves one account into the cluster. Each step can be repeated.
 
-1. The site is added with `closed = /`, so that no client gets files whose .htaccess has not come yet.
+1. The site is added with `closed = /`, so that no client gets files whose .htaccess has not come yet, and with `arriving = importing`.
 2. The databases are loaded. If a dump fails, a site that this command has added is purged again.
 3. The files are sent in batches. Those of an earlier import that the source no longer has are deleted.
-4. The site gets its other names, tasks and keys, and is opened.
+4. The site gets its other names, tasks and keys, and is opened. With `arriving = yes` it waits for the DNS change.
 
 The folder `imports` of the cluster, on this machine, has the progress.
 """
@@ -33,6 +33,7 @@ from importer.tar import Entry
 from installation import cluster_file
 
 LOAD_S, LOAD_BYTES_PER_S = 3600, 50000  # the server sets no time limit for a load, and a dump can sleep
+NOT_READY = 3  # of `site add`
 USERS_AT_ONCE = 32  # a command has at most 64 arguments
 # It runs as the site. A folder stays if the site has put files of its own there.
 DELETE = """$code = 0;
@@ -88,6 +89,7 @@ class Job:
     site: str  # the short name
     exists: bool
     progress: Progress
+    goes_live: bool = False  # at the end of the import
 
 
 def progress_path(transport: Transport, name: str, ending: str) -> pathlib.Path:
@@ -105,7 +107,7 @@ def run(transport: Transport, *words: str, stdin: IO[bytes] | None = None, secon
         stdin.flush()
         stdin.seek(0)
     done = transport.capture(routing.choose(transport, Command(list(words))), words, seconds, stdin)
-    if done.returncode != 0:
+    if done.returncode != 0 and (done.returncode, words[:2]) != (NOT_READY, ("site", "add")):  # the next step waits, or fails
         raise ClientError(f"{' '.join(words[:3])} has failed:\n{(done.stderr or done.stdout).strip().replace('supervisor: ', '')[-2000:]}")
     return done
 
@@ -129,10 +131,13 @@ class Move:
         self.journal.parent.mkdir(0o700, exist_ok=True)
         clusters.replace(self.journal.with_suffix(".json"), json.dumps(dataclasses.asdict(self.progress)))
 
-    def set_keys(self, keys: Keys) -> None:
+    def set_keys(self, keys: Keys, is_last: bool = False) -> None:
         node = routing.choose(self.transport, Command(["apply"]))
         text = self.transport.call(node, ["config"])
-        if (changed := importer.section.changed(text, self.account.name, self.progress.keys, keys)) != text:
+        changed = importer.section.changed(text, self.account.name, self.progress.keys, keys)
+        if is_last and (arrival := importer.section.arrival_of(text, self.account.name)):
+            changed = importer.section.changed(changed, self.account.name, {"arriving": [arrival]}, {"arriving": ["yes"] * (not self.job.goes_live)})
+        if changed != text:
             self.transport.call(node, ["apply", "-", "--yes"], changed.encode())
         self.progress.keys = keys
         self.save()
@@ -146,10 +151,7 @@ class Move:
         first = {key: values for key, values in keys.items() if key not in self.later} | {"database-user": users}
         words = [f"{key}={value}" for key, values in first.items() for value in values] + [f"{key}=" for key in self.job.omitted]
         try:
-            # The plan may be hours old.
-            if "existed before" in run(self.transport, "site", "add", self.account.name, "closed=/", *words, "--yes").stderr:
-                run(self.transport, "site", "remove", self.job.site, "--yes")
-                raise ClientError(f"a removed site {self.account.name} still has its data: see `site purge`")
+            run(self.transport, "site", "add", self.account.name, "closed=/", "arriving=importing", *words, "--yes")
         except ClientError as error:
             if not isinstance(error, Unreachable):
                 self.journal.with_suffix(".json").unlink()
@@ -247,6 +249,6 @@ class Move:
         self.progress.was_open = True
         self.save()
         self.set_keys({key: self.job.keys.get(key, []) for key in self.later}
-                      | {"databases": self.progress.keys["databases"], "suspended": ["yes"] * self.account.suspended})
+                      | {"databases": self.progress.keys["databases"], "suspended": ["yes"] * self.account.suspended}, is_last=True)
         self.progress.done = True
         self.save()

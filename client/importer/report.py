@@ -9,6 +9,7 @@ import time
 import urllib.parse
 
 import importer.move
+import importer.section
 from connection.clusters import ClientError
 from connection.transport import Transport
 from importer.account import Account, one_line
@@ -56,6 +57,7 @@ class Report:
     lost: list[str] = dataclasses.field(default_factory=list)  # the first of not_moved
     unsupported_php: list[str] = dataclasses.field(default_factory=list)
     no_ssh_key: bool = False
+    arriving: bool = False
 
     @property
     def is_fine(self) -> bool:
@@ -69,6 +71,8 @@ class Report:
         lines += [("other page", f"{url}: {status}") for url, status in self.failed_urls.items()]
         for label, texts in (("PHP error", self.php_errors), ("DNS", self.dns), ("not moved", self.not_moved)):
             lines += [(label, text) for text in texts]
+        lines += [("arriving", "no tasks, database events, mail or outgoing connections until one of its names leads here"),
+                  ("", f"or until you run `site set {self.site} arriving=no`; then stop its tasks on the old host")] * self.arriving
         return "\n".join([f"{self.site or self.source}: {self.state}", *(f"  {label:11} {text}" for label, text in lines)])
 
 
@@ -155,6 +159,7 @@ def web_addresses(summary: Summary) -> str:
 def complete(report: Report, transport: Transport, job: Job, summary: Summary) -> None:
     account, roots = job.account, job.account.roots
     report.unsupported_php = sorted(account.php_versions - set(summary["php_versions"]))
+    report.arriving = bool(importer.section.arrival_of(importer.move.run(transport, "config").stdout, account.name))
     report.no_ssh_key = not job.keys.get("ssh-key")
     for note in job.progress.notes:
         account.leave(note)

@@ -111,6 +111,12 @@ def is_closed(summary: Summary, name: str) -> bool:
     return any("/" in cluster_file.values(part, "closed") for part in cluster_file.sections(summary["text"]) if is_section_of(part, name))
 
 
+def arrival_of(text: str, name: str) -> str:
+    """`importing`, `yes`, or "" for a live site."""
+    values = [value.lower() for part in cluster_file.sections(text) if is_section_of(part, name) for value in cluster_file.values(part, "arriving")]
+    return next((value for value in values if value in ("importing", "yes")), "")
+
+
 def with_site(summary: Summary, account: Account, keys: Keys) -> Summary:
     """As if the site had only these keys. A cron line or the like that the program refuses is removed from them."""
     others = "".join(part for part in cluster_file.sections(summary["text"]) if not is_section_of(part, account.name))

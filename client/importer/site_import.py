@@ -39,9 +39,13 @@ class Planner:
     def __init__(self, transport: Transport, command: Command, given: Keys) -> None:
         self.transport, self.command, self.given = transport, command, given
         self.site = clusters.ascii_name("".join(given.pop("site", [])[-1:]))
+        arriving = "".join(given.pop("arriving", ["yes"])[-1:])
+        if arriving not in ("yes", "no", ""):
+            raise UsageError(f"found arriving={arriving}, expected yes or no")
+        self.goes_live = arriving != "yes"
         self.summary = clusters.summarize(importer.move.run(transport, "config").stdout, "cluster.conf")
         listed = json.loads(importer.move.run(transport, "site", "list", "--json").stdout)
-        if "removed" not in listed:
+        if "removed" not in listed or not all("arriving" in site for site in listed["sites"]):
             raise ClientError("the nodes have an older release: run `cluster upgrade` first")
         self.removed, self.disk_bytes = listed["removed"], listed["disk_bytes"] or UNKNOWN_DISK_BYTES
         self.room = (listed["free_bytes"] if listed["disk_bytes"] else UNKNOWN_DISK_BYTES) - min(self.disk_bytes // 10, 10 << 30)
@@ -69,6 +73,11 @@ class Planner:
             return Progress(source.identity, progress.keys, was_open=progress.was_open or not progress.source)
         return progress
 
+    def protect_live(self, name: str, progress: Progress, text: str) -> None:
+        """After the DNS change, the source lacks the new orders."""
+        if progress.was_open and not progress.done and not importer.section.arrival_of(text, name) and not self.command.has("--force"):
+            raise SiteExists(f"the site {name} is live, and has data that the source lacks; --force overwrites it")
+
     def check_databases(self, account: Account, given: Keys) -> None:
         """The cluster file does not name those of removed sites."""
         if not account.databases or given.get("database-names") == ["private"]:
@@ -87,6 +96,7 @@ class Planner:
             raise ClientError("found no files in the home")
         exists = bool(present := importer.section.find_site(self.summary, account.name))
         progress = self.progress_of(source, account.name) if exists else Progress(source.identity)
+        self.protect_live(account.name, progress, self.summary["text"])
         importer.section.check_names(self.summary, account, self.command.has("--force") or progress.done)
         given = source.choose_keys(account, self.given, self.command.has("--force")) if isinstance(source, Export) else self.given
         keys = importer.section.keys_of(account, given, self.summary, self.disk_bytes)
@@ -104,7 +114,7 @@ class Planner:
         self.summary, self.room = summary, self.room - needed
         self.planned.add(account.name)
         usual = [word.partition("=")[0] for word in summary["new_site"]]
-        return Job(source, account, keys, [key for key in usual if given.get(key) == [""]], site, exists, progress)
+        return Job(source, account, keys, [key for key in usual if given.get(key) == [""]], site, exists, progress, self.goes_live)
 
 
 def describe(job: Job) -> str:
@@ -113,7 +123,7 @@ def describe(job: Job) -> str:
         return f"{account.name}: imported already"
     action = "OVERWRITE its tables and changed files" if progress.was_open else "continue" if job.exists else "add"
     lines = re.sub(r"\*[0-9A-Fa-f]{40}|AAAA\S+", "…", importer.section.lines_of(job.keys)).splitlines()
-    lines += ["its tasks begin at once, so stop them on the old host; `cron=` leaves them out"] * bool(job.keys.get("cron"))
+    lines += ["it is live at once, so stop its tasks on the old host"] * job.goes_live
     size = f"{account.files} files of {account.file_bytes / 2**20:.1f} MiB, and {sum(account.databases.values()) / 2**20:.1f} MiB in databases"
     return "\n  ".join([f"{account.name}: {action}; {size}", *lines, *(f"not moved: {text}" for text in account.not_moved)])
 
@@ -162,8 +172,12 @@ def run(transport: Transport, command: Command) -> int:
         success = "unchanged" if job.progress.done else "applied"
         with isolated(report):
             if not job.progress.done:
+                if job.exists:  # the plan may be hours old
+                    planner.protect_live(job.account.name, job.progress, importer.move.run(transport, "config").stdout)
                 (Arrival if isinstance(job.source, Export) else importer.move.Move)(transport, job).run()
             importer.report.complete(report, transport, job, planner.summary)
+        if report.result == "exists":
+            continue
         kept = importer.move.read_progress(transport, job.account.name)
         report.state = "imported" if job.progress.done else "unfinished" if kept.source else "refused"
         report.result = success if report.is_fine else {"imported": "not-ready", "unfinished": "partial", "refused": "refused"}[report.state]

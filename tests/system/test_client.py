@@ -22,6 +22,7 @@ pytestmark = [needs_programs, pytest.mark.skipif(SANITIZED, reason="the shipped 
 
 ROLES = ("read", "operate", "admin")
 OWN_ADDRESS = "10.99.200.1"
+NOT_READY = 3  # of `site add`: these nodes make no directories
 TALKS = 'kind = oneshot\nstart = /bin/echo "{}"\n'
 
 
@@ -314,7 +315,7 @@ def test_a_name_with_a_sharp_s_is_not_that_of_its_neighbour(cluster):
     """Python's codec made strasse.example of it."""
     hosts = {"strasse.example": "strasse.example", "Straße.example.": "xn--strae-oqa.example"}
     for typed in hosts:
-        cluster.run("site", "add", typed, "--yes")
+        cluster.run("site", "add", typed, "--yes", code=NOT_READY)
     assert {typed: json.loads(cluster.run("site", "show", typed, "--json").stdout)["host"] for typed in hosts} == hosts
     cluster.run("site", "remove", "straße.example", "--yes")
     assert "expected a site" in cluster.run("site", "show", "straße.example", code=1).stderr
@@ -341,9 +342,9 @@ def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
 
     before = cluster.run("config").stdout
     assert "--yes applies it" in cluster.run("site", "add", "b.example", code=1).stderr
-    added = cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes")
+    added = cluster.run("site", "add", "B.example", "names=x.example y.example", "--yes", code=NOT_READY)
     assert "+ names = x.example y.example" in added.stdout and "if applied" not in added.stderr
-    assert "was added, but cannot be filled yet" in added.stderr and " fill " not in added.stdout, "these nodes make no directories"
+    assert "site show b.example" in added.stderr and " fill " not in added.stdout
     cluster.wait_sites("a.example", "b.example")
     (cluster.data / "b.example").mkdir()
     os.chown(cluster.data / "b.example", users()["b.example"], 0)
@@ -351,9 +352,11 @@ def test_sites_are_added_and_removed_and_never_inherit_a_user(cluster):
     assert "stay on the disks" in cluster.run("site", "remove", "b.example", "--yes").stderr
     assert cluster.run("config").stdout == before
 
-    cluster.run("site", "add", "münchen.example", "--yes")
-    assert "gets its old files back" in cluster.run("site", "add", "b.example", "--yes").stderr
+    cluster.run("site", "add", "münchen.example", "--yes", code=NOT_READY)
+    assert "--old-data" in cluster.run("site", "add", "b.example", "--yes", code=1).stderr
+    cluster.run("site", "add", "b.example", "--old-data", "--yes", code=NOT_READY)
     assert users() == {"a.example": 1001, "b.example": 1002, "xn--mnchen-3ya.example": 1003}
+    (cluster.data / "b.example").rmdir()
 
 
 @pytest.mark.parametrize("words, message", [
@@ -379,7 +382,7 @@ def test_removing_a_site_keeps_the_rest_of_a_file_from_windows(cluster):
     cluster.run("apply", "-", "--yes", feed="\ufeff" + (cluster.cluster_file() + section + rest).replace("\n", "\r\n"))
     cluster.run("site", "remove", "b.example", "--yes")
     assert cluster.config() == cluster.cluster_file() + rest
-    cluster.run("site", "add", "d.example", "--yes")
+    cluster.run("site", "add", "d.example", "--yes", code=NOT_READY)
     cluster.wait_sites("a.example", "c.example", "d.example")
 
 
@@ -396,7 +399,7 @@ def test_apply_reads_a_local_file_and_asks_at_the_local_terminal(cluster, typed,
 
 
 def test_an_outdated_file_and_half_a_file_are_refused(cluster):
-    cluster.run("site", "add", "c.example", "--yes")
+    cluster.run("site", "add", "c.example", "--yes", code=NOT_READY)
     old = cluster.write()
     os.utime(old, (1000, 1000))
     assert "before the present settings" in cluster.run("apply", old, "--yes", code=1).stderr
@@ -411,7 +414,7 @@ def test_an_edited_copy_does_not_undo_the_change_of_a_colleague(cluster, saved):
         return cluster.run("apply", "-", "--yes", *options, feed=saved(text), code=code)
 
     early = cluster.run("config").stdout + "upload = 5M\n"
-    cluster.run("site", "add", "colleague.example", "--yes")
+    cluster.run("site", "add", "colleague.example", "--yes", code=NOT_READY)
     cluster.run("site", "set", "a.example", "upload=4M", "--yes")
     refused = apply(early, code=1)
     assert "- [site colleague.example]" in refused.stdout and "conflict: [site a.example] upload" in refused.stderr
@@ -434,7 +437,7 @@ def test_an_open_question_gives_way_to_the_next_command(cluster):
             said = b""
             while b"[y/N]" not in said:
                 said += asking.stderr.read1() or pytest.fail(said.decode())
-            cluster.run("--node=data1", "site", "add", "urgent.example", "--yes")
+            cluster.run("--node=data1", "site", "add", "urgent.example", "--yes", code=NOT_READY)
         finally:
             os.write(keyboard, b"y\n")
         assert b"[y/N]" not in asking.stderr.read(), "the differences are the same"
@@ -462,7 +465,7 @@ def test_only_an_admin_sees_tokens_and_passwords(cluster):
     cluster.run("apply", "-", "--yes", feed=top + cluster.config() + "cron = 0 0 1 1 * php a.php hunter2\nupload = 5M # hunter2\n")
     events = pathlib.Path(f"/proc/{cluster.nodes['data1'].supervised.main_pid()}/root/run/events")
     events.mkdir(exist_ok=True)
-    cluster.run("--node=data1", "site", "add", "s.example", "php=mysqli.default_pw=hunter2", "header=X-Token: hunter2", "--yes")
+    cluster.run("--node=data1", "site", "add", "s.example", "php=mysqli.default_pw=hunter2", "header=X-Token: hunter2", "--yes", code=NOT_READY)
     for words in ("-dpassword=hunter2", "wp.phar --user_pass=hunter2", "last.php hunter2"):
         cluster.ssh(f"run a.example php {words}")
     log = wait_for("the log", lambda: "php last.php" in (text := cluster.audit_log("data1")) and text)
@@ -519,7 +522,7 @@ def test_the_response_to_poweroff_arrives(cluster):
 
 def test_the_client_works_without_the_first_data_node_and_says_that_it_is_down(cluster):
     cluster.stop("data1")
-    cluster.run("site", "add", "c.example", "--yes")
+    cluster.run("site", "add", "c.example", "--yes", code=NOT_READY)
     cluster.wait_sites("a.example", "c.example")
     assert "data1 is down" in cluster.run("status", "--cluster", key="read", cluster=None, code=None).stdout
     done = cluster.run("version", code=255)

@@ -44,6 +44,8 @@ class Writers(Sites):
                               input=feed, capture_output=True, text=True, timeout=10 * DEADLINE_S,
                               env={**os.environ, "SUPERVISOR_OPERATOR": self.fingerprints[key]})
         answer = json.loads(done.stdout)
+        if code == 0 and words[:2] == ("site", "add"):
+            code = 3  # these nodes make no directories
         assert answer["code"] == done.returncode and code in (None, done.returncode), done.stderr
         return dict(answer)
 

@@ -122,6 +122,14 @@ def test_a_limited_site_keeps_its_database_its_name_server_and_its_own_pages(top
             assert sends(user, OUTSIDE, 443) == sends(user, OUTSIDE6, 53) == (user == C)
 
 
+def test_an_arriving_site_has_none_of_its_ports_and_a_shared_user_is_left_to_the_sandbox(top):
+    shared = site("b", B, "idle-stop = never\noutgoing = none") + site("c", B, "idle-stop = never\nport = 9000")
+    with php_node(top + site("a", A, "outgoing = 443\narriving = yes") + shared) as node:
+        assert [connects(user, OUTSIDE, 443) for user in (A, B)] == [False, True] and connects(A, DATABASE, 3306)
+        reload(node, top + site("a", A, "outgoing = 443") + shared)
+        wait_for("its port", lambda: connects(A, OUTSIDE, 443))
+
+
 @pytest.mark.skipif(not os.path.exists("/proc/sys/net/mptcp"), reason="this kernel has no MPTCP")
 def test_multipath_tcp_is_limited_too(top):
     with php_node(top + sites(a="outgoing = none")):
@@ -226,8 +234,7 @@ def test_a_disk_that_fails_is_an_alarm_and_the_records_stay_in_memory(top, tmp_p
 
 @pytest.mark.parametrize("more, expected", [
     (site("a", A, "outgoing = smtp"), "TCP ports"), (site("a", A, "outgoing = 80 65536"), "TCP ports"),
-    (site("a", A, "outgoing = none 80"), "TCP ports"),
-    (site("a", A, "idle-stop = never\noutgoing = none") + site("b", A, "idle-stop = never\nport = 9000"), "a user that no other site has")])
+    (site("a", A, "outgoing = none 80"), "TCP ports")])
 def test_check_refuses_a_limit_that_would_not_hold(top, tmp_path, more, expected):
     (tmp_path / "cluster.conf").write_text(top + more)
     done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
@@ -245,8 +252,7 @@ def test_check_refuses_a_firewall_that_would_remove_the_limits(top, tmp_path, fi
     assert (done.returncode, "for the key port-25" in done.stderr) == (code, bool(code)), done.stderr
 
 
-@pytest.mark.parametrize("before, after", [("port-25 = closed\n", ""), ("", "outgoing = none\n")])
-def test_check_refuses_the_keys_without_a_firewall(tmp_path, before, after):
-    (tmp_path / "cluster.conf").write_text(before + plain_sites(a="user = 1001\n" + after))
+def test_check_refuses_port_25_without_a_firewall(tmp_path):
+    (tmp_path / "cluster.conf").write_text("port-25 = closed\n" + plain_sites(a="user = 1001\n"))
     done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "expected network = wireguard" in done.stderr, done.stderr

@@ -117,7 +117,8 @@ def cage_of(name):
     if name != "php-cgi":
         return shipped(name)
     text = shipped(f"{name}@")
-    text = without(text, "start", "instances", "prefork", "defer-accept", "slice", "tcp-connections", "tcp-redirect", "on-demand", "stop-signal")
+    text = without(text, "start", "instances", "prefork", "defer-accept", "slice", "tcp-connect", "tcp-connections", "tcp-redirect", "on-demand",
+                   "stop-signal")
     text = re.sub(r".*(FPM_SOCKETS|fpm.conf.in|MAIL_FUNCTION|links =|binds =|share.htaccess).*\n", "", text).replace("%{share.processes}", "512")
     text = re.sub(r"%\{share.no-htaccess\}| %\{share.(shell|no-shell|old-top|localhost)\}\S*", "", text)
     for variable, value in {"%i": "a.example", "%{share.user}": "1001", "%{share.seccomp}": "@php", " %{share.programs}": ""}.items():

@@ -98,7 +98,7 @@ def test_all_of_an_account_moves_or_is_in_the_report(h):
     before = h.state()
     h.type(f"supervisor -H hosting site import {archive}", code=1)
     assert "quota = 100M" in h.messages and cpanel.hashed("old") not in h.messages and h.state() == before
-    [report] = h.imports(archive)
+    [report] = h.imports(archive, "arriving=no")
     assert report["pages"] == {"whole.example": "200", "addon.example": "200"} and "$missing" in report["php_errors"][0]
     assert "www.addon.example" in report["dns"][0]
     for word in ("MX record", "mailbox whole.example/info", "PHP 7.4", "@reboot", "public_html/other", "pipe", "rrsync", "PostgreSQL",
@@ -171,6 +171,7 @@ def test_the_scripts_of_cron_lines_run_or_are_named(h):
         archive.add(home, ".")
     _, notes = move(h, "tasks", {"cron/tasks": "".join(f"* * * * * {line}\n" for line in lines), "homedir.tar": (h.home / "home.tar").read_bytes()})
     assert [line in notes.replace("no-ruby ", "") for line in lines] == [False] * 3 + [True] * 3 and "d\" bin/a.sh" in h.messages
+    h.type("supervisor -H hosting site set tasks.example arriving=no --yes")
     wait_for("the tasks", lambda: len(list(h.data.glob("tasks.example/ran-*"))) == 4, 180)
 
 

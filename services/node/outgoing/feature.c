@@ -1,9 +1,12 @@
 #include "services/node/outgoing/feature.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
+#include "services/node/names/feature.h"
 #include "services/node/network/feature.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/overrides.h"
@@ -16,11 +19,6 @@
 static struct outgoing_settings *outgoing_settings(const struct cluster *cluster)
 {
 	return feature_settings(&outgoing_feature, KEYS_TOP, cluster->settings);
-}
-
-static struct outgoing_site *outgoing_site(const struct cluster_share *site)
-{
-	return feature_settings(&outgoing_feature, KEYS_SITE, &site->settings);
 }
 
 const struct cluster_share *outgoing_site_of(const struct cluster *cluster, uint32_t user)
@@ -78,35 +76,72 @@ static const struct key site_keys[] = {
 	{"outgoing", "`all`",
 	 "TCP ports that the site may connect to outside the cluster, or `none`",
 	 COMMAS | SAME_PAGES, .set = set_outgoing},
+	{"arriving", "`no`",
+	 "`yes`: no tasks, database events, mail or outgoing connections until a host name leads "
+	 "here; an import sets `importing`, then `yes`",
+	 SAME_PAGES, KIND_ENUM, .at = offsetof(struct outgoing_site, arrival),
+	 .words = "no yes importing"},
 	{0},
 };
 
+static bool has_firewall(const struct cluster *cluster)
+{
+	return network_settings(cluster)->wireguard;
+}
+
 static void resolve(struct parser *parser)
 {
-	const struct cluster *cluster = parser->cluster;
-	const bool has_firewall = network_settings(cluster)->wireguard;
-
-	if (outgoing_settings(cluster)->closes_smtp && !has_firewall)
+	if (outgoing_settings(parser->cluster)->closes_smtp && !has_firewall(parser->cluster))
 		config_report_add(parser->report, parser->file, 0,
 				  "found port-25 = closed, expected network = wireguard too: a "
 				  "plain network has no firewall");
-	for (size_t i = 0; i < cluster->share_count; i++) {
-		const struct cluster_share *site = &cluster->share[i];
-		if (outgoing_site(site)->limited &&
-		    (!has_firewall || !outgoing_site_of(cluster, site->user)))
-			config_report_add(parser->report, parser->file,
-					  parser->entry_line[SECTION_SHARE][i],
-					  "site %s: found outgoing, expected %s", site->name,
-					  has_firewall ? "a user that no other site has"
-						       : "network = wireguard too: a plain network "
-							 "has no firewall");
+}
+
+/* A cluster file from before the DNS change must not cut a live shop off. */
+static const char *refuse_change(const struct cluster *old, const struct cluster *new, bool force)
+{
+	static char why[NAME_BYTES + 96];
+
+	for (size_t i = 0; old && !force && i < old->share_count; i++) {
+		const struct cluster_share *site = cluster_find_share(new, old->share[i].name);
+		if (!site || !site_is_arriving(site) || site_is_arriving(&old->share[i]))
+			continue;
+		snprintf(why, sizeof(why),
+			 "%s is live, and `arriving` would stop its tasks and mail; --force does "
+			 "that",
+			 site->name);
+		return why;
 	}
+	return NULL;
+}
+
+enum limiter { LIMITED_BY_NOTHING, LIMITED_BY_FIREWALL, LIMITED_BY_SANDBOX };
+
+static enum limiter limiter_of(const struct cluster *cluster, const struct cluster_share *site)
+{
+	if (!outgoing_site(site)->limited && !site_is_arriving(site))
+		return LIMITED_BY_NOTHING;
+	return has_firewall(cluster) && site_has_own_user(cluster, site) ? LIMITED_BY_FIREWALL
+									 : LIMITED_BY_SANDBOX;
+}
+
+static bool needs_sandbox(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->share_count; i++)
+		if (limiter_of(cluster, &cluster->share[i]) == LIMITED_BY_SANDBOX)
+			return true;
+	return false;
+}
+
+static struct words open_ports(const struct cluster_share *site)
+{
+	return site_is_arriving(site) ? (struct words){0} : outgoing_site(site)->ports;
 }
 
 static bool read_service(struct expansion *e)
 {
-	return !e->self || strcmp(e->self->role, "php") != 0 ||
-	       !network_settings(e->cluster)->wireguard || variable_add(e, "outgoing");
+	return !e->self || strcmp(e->self->role, "php") != 0 || !has_firewall(e->cluster) ||
+	       variable_add(e, "outgoing");
 }
 
 static bool read_users(struct expansion *e)
@@ -114,7 +149,7 @@ static bool read_users(struct expansion *e)
 	bool good = true;
 
 	for (size_t i = 0; good && i < e->cluster->share_count; i++)
-		good = !outgoing_site(&e->cluster->share[i])->limited ||
+		good = limiter_of(e->cluster, &e->cluster->share[i]) != LIMITED_BY_FIREWALL ||
 		       variable_add_number(e, e->cluster->share[i].user);
 	return good;
 }
@@ -125,11 +160,48 @@ static bool read_ports(struct expansion *e)
 
 	for (size_t i = 0; good && i < e->cluster->share_count; i++) {
 		const struct cluster_share *site = &e->cluster->share[i];
-		const struct words *ports = &outgoing_site(site)->ports;
-		for (size_t k = 0; good && k < ports->count; k++)
+		if (limiter_of(e->cluster, site) != LIMITED_BY_FIREWALL)
+			continue;
+		const struct words ports = open_ports(site);
+		for (size_t k = 0; good && k < ports.count; k++)
 			good = variable_add(
-				e, arena_printf(e->arena, "%u . %s", site->user, ports->word[k]));
+				e, arena_printf(e->arena, "%u . %s", site->user, ports.word[k]));
 	}
+	return good;
+}
+
+static bool add_address(struct expansion *e, const struct ipv4_prefix *prefix)
+{
+	return variable_add(e, arena_printf(e->arena, "%s", inet_ntoa(prefix->address)));
+}
+
+/* A limited site keeps its database, its name servers and its own pages. */
+static bool add_inside(struct expansion *e)
+{
+	const struct cluster *cluster = e->cluster;
+	const struct words *servers = &names_settings(cluster)->nameservers;
+	bool good = variable_add(e, "127.0.0.1");
+
+	for (size_t i = 0; good && i < servers->count; i++)
+		good = variable_add(e, arena_printf(e->arena, "%s:53", servers->word[i]));
+	for (size_t i = 0; good && i < cluster->address_count; i++)
+		if (cluster->address[i].database || strcmp(cluster->address[i].role, "web") == 0)
+			good = add_address(e, &cluster->address[i].address);
+	for (size_t i = 0; good && i < cluster->node_count; i++)
+		if (strcmp(cluster->node[i].role, "web") == 0)
+			good = add_address(e, &cluster->node[i].address);
+	return good;
+}
+
+/* Always a list, so that a change restarts nothing. A limit is not optional. */
+static bool read_connect(struct expansion *e)
+{
+	if (limiter_of(e->cluster, e->site) != LIMITED_BY_SANDBOX)
+		return variable_add(e, "1-65535") && variable_add(e, "optional");
+	const struct words ports = open_ports(e->site);
+	bool good = add_inside(e);
+	for (size_t i = 0; good && i < ports.count; i++)
+		good = variable_add(e, ports.word[i]);
 	return good;
 }
 
@@ -137,6 +209,7 @@ static const struct variable variables[] = {
 	{"outgoing", OF_ANYBODY, FORM_LIST, .read = read_service},
 	{"outgoing.users", OF_CLUSTER, FORM_LIST, .read = read_users},
 	{"outgoing.ports", OF_CLUSTER, FORM_LIST, .read = read_ports},
+	{"share.connect", OF_SITE, FORM_LIST, .read = read_connect},
 	{"outgoing.closed", OF_CLUSTER, FORM_MAYBE,
 	 .at = offsetof(struct outgoing_settings, closes_smtp), .text = "25"},
 	{0},
@@ -153,10 +226,14 @@ static const struct worker workers[] = {
 	{0},
 };
 
+#define KEYS "outgoing arriving port-25"
 /* An earlier firewall.nft.in removes all tables, ours too. */
 static const struct override_rule override_rules[] = {
-	{"outgoing port-25", {"network/firewall.nft.in:delete table inet firewall"}, NULL},
-	{"outgoing port-25", {"network/cards.service:%{outgoing}"}, NULL},
+	{KEYS, {"network/firewall.nft.in:delete table inet firewall"}, has_firewall},
+	{KEYS, {"network/cards.service:%{outgoing}"}, has_firewall},
+	{"outgoing arriving", {"php-cgi/php-cgi@.service:%{share.connect}"}, needs_sandbox},
+	{"outgoing arriving", {"tasks/command@.service:%{share.connect}"}, needs_sandbox},
+	{"outgoing", {"tasks/cron@.service:%{share.connect}"}, needs_sandbox},
 	{0},
 };
 
@@ -164,6 +241,7 @@ const struct feature outgoing_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct outgoing_settings), NULL},
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct outgoing_site), NULL},
 	.resolve = resolve,
+	.refuse_change = refuse_change,
 	.override_rules = override_rules,
 	.variables = variables,
 	.verbs = verbs,

@@ -23,8 +23,10 @@
 /* What belongs to the live site alone. */
 #define NOT_CLONED                                                                                \
 	"address user port short-name suspended names redirect cron mail mail-from seed warm-up " \
-	"hsts host-root database-names backup-every moving moved-to moved-from"
-#define CLONE_KEYS "mail = none\nheader = X-Robots-Tag: noindex, nofollow\nsuspended = empty\n"
+	"hsts host-root database-names backup-every moving moved-to moved-from outgoing arriving"
+#define CLONE_KEYS                                                                             \
+	"mail = none\noutgoing = none\nheader = X-Robots-Tag: noindex, nofollow\nsuspended = " \
+	"empty\n"
 
 static int send_request(const struct client_options *options, struct request *request)
 {
@@ -182,6 +184,10 @@ int cmd_site_clone(int argc, char **argv)
 	if (code != EXIT_FINE)
 		log_warnx("%s stays empty and suspended: repeat the command, or remove the site",
 			  request.site);
+	else
+		log_warnx("%s reaches nothing outside. Remove its logins to payment and mail "
+			  "services, then allow that: `site set %s outgoing=all`",
+			  request.site, request.site);
 	return code;
 }
 

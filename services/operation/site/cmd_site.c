@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/operation/settings/cmd_apply.h"
 #include "services/operation/site/cmd_site.h"
 #include "services/operation/site/feature.h"
@@ -30,9 +31,11 @@
 #define READY_MS 120000
 #define LOOK_MS	 100
 
+enum { EXIT_NOT_READY = 3 };
+
 /*
  * A user that no site has. Removed sites keep theirs, because they keep their files; one that is
- * added again gets it back.
+ * added again with --old-data gets it back.
  * 0 after a message.
  */
 static uint32_t choose_user(const struct cluster *cluster, const char *name)
@@ -51,12 +54,10 @@ static uint32_t choose_user(const struct cluster *cluster, const char *name)
 		if (fstatat(dirfd(data), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
 		    st.st_uid > SITE_USER_MAX)
 			continue;
-		if (strcmp(entry->d_name, name) == 0) {
-			log_warnx("warning: %s existed before, and gets its old files back", name);
+		if (strcmp(entry->d_name, name) == 0)
 			former = st.st_uid;
-		} else {
+		else
 			taken[st.st_uid] = true;
-		}
 	}
 	closedir(data);
 	for (size_t i = 0; i < cluster->share_count; i++)
@@ -146,18 +147,18 @@ static int add_and_wait(const struct client_options *options)
 	if (!site)
 		return code;
 	const bool ready = wait_for_site(options, site);
+	answer_result(ready ? "applied" : "not-ready");
+	if (!ready) {
+		log_warnx("%s was added, but its directory or database is not there yet. Do not "
+			  "add it again; next: `supervisor -H %s site show %s`, and `why`",
+			  site->name, cluster->name, site->name);
+		return EXIT_NOT_READY;
+	}
 	snprintf(line, sizeof(line), "its URL is https://%s/", site->host);
 	answer_line(line);
 	snprintf(line, sizeof(line), "next: supervisor -H %s fill %s DIRECTORY", cluster->name,
 		 site->name);
-	answer_result(ready ? "applied" : "not-ready");
-	if (ready)
-		answer_line(line);
-	else
-		log_warnx("warning: %s was added, but cannot be filled yet; see `supervisor -H %s "
-			  "why`",
-			  site->name, cluster->name);
-	/* In both cases: scripts take any other code to mean that nothing was added. */
+	answer_line(line);
 	return EXIT_FINE;
 }
 
@@ -256,6 +257,7 @@ static void print_json(const struct cluster *cluster)
 		json_string(&first, "address", site->address->name);
 		json_bool(&first, "database", database_site(site)->enabled);
 		json_bool(&first, "suspended", site->suspended);
+		json_bool(&first, "arriving", site_is_arriving(site));
 		json_close(&first, '}');
 	}
 	json_close(&first, ']');

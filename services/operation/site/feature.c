@@ -8,6 +8,7 @@
 #include "services/operation/site/site_edit.h"
 #include "src/cli/commands.h"
 #include "src/cli/verbs.h"
+#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
@@ -97,7 +98,7 @@ static const struct verb verbs[] = {
 	 .role = VERB_LOCAL},
 	{"site", cmd_site_name, "name HOST", "print a host name in its ASCII form",
 	 .role = VERB_LOCAL},
-	{"site", cmd_site, "add NAME [KEY=VALUE...] [--yes] [--force]",
+	{"site", cmd_site, "add NAME [KEY=VALUE...] [--old-data] [--yes] [--force]",
 	 "add a site with a free user and address", .role = VERB_ADMIN, .node = "operator",
 	 .service = "settings-store"},
 	{"site", cmd_site, "set SITE KEY=VALUE... [--yes] [--force]",
@@ -117,10 +118,22 @@ static const struct verb verbs[] = {
 	{0},
 };
 
+static const struct worker workers[] = {
+	{"arrivals", arrivals_worker},
+	{0},
+};
+
+static const struct override_rule override_rules[] = {
+	{"arriving", {"certificates/certificates.service:arrivals"}, NULL},
+	{0},
+};
+
 const struct feature site_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct site_settings), NULL},
 	.warn = warn,
 	.refuse_change = refuse_change,
 	.warn_of_change = host_names_warn_of_change,
+	.override_rules = override_rules,
 	.verbs = verbs,
+	.workers = workers,
 };

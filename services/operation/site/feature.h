@@ -22,5 +22,6 @@ static inline struct site_settings *site_settings(const struct cluster *cluster)
 
 int cmd_site(int argc, char **argv);
 int cmd_site_name(int argc, char **argv);
+int arrivals_worker(int argc, char **argv);
 
 #endif

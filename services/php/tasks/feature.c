@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
@@ -74,14 +75,14 @@ static bool read_command_seccomp(struct expansion *e)
 			    site_has_own_user(e->cluster, e->site) ? "@php-fpm-exec" : "@php-exec");
 }
 
-static bool has_tasks(const struct cluster_share *site)
+static bool runs_tasks(const struct cluster_share *site)
 {
-	return tasks_site(site)->cron.count > 0;
+	return tasks_site(site)->cron.count > 0 && !site_is_arriving(site);
 }
 
 static bool read_sites_with_tasks(struct expansion *e)
 {
-	return variable_add_sites(e, has_tasks);
+	return variable_add_sites(e, runs_tasks);
 }
 
 static const struct variable variables[] = {

@@ -11,6 +11,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
@@ -172,7 +173,8 @@ static void look(const struct watcher *w)
 		struct site *site = &w->site[i];
 		if (site->tasks == 0)
 			continue;
-		if (site->config->suspended || quarantine_has(site->config->name)) {
+		if (site->config->suspended || site_is_arriving(site->config) ||
+		    quarantine_has(site->config->name)) {
 			site->until = now - now % 60;
 			for (size_t k = 0; k < site->tasks; k++)
 				site->task[k].due = 0;

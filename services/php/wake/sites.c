@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sys/wait.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/shell/feature.h"
@@ -159,6 +160,8 @@ static void note_tasks(struct waker *w)
 
 	w->tasks_until = minute;
 	for (size_t i = 0; after < minute && i < cluster->share_count; i++) {
+		if (site_is_arriving(&cluster->share[i]))
+			continue;
 		const struct words *tasks = &tasks_site(&cluster->share[i])->cron;
 		struct crontab table = {.shell = site_has_shell(&cluster->share[i])};
 		for (size_t k = 0; w->site_at[cluster->share[i].port] && k < tasks->count; k++)

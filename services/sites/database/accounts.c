@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
 #include "services/sites/database/scratch.h"
@@ -95,6 +96,18 @@ static void print_account(FILE *to, const char *name, const char *password)
 	fprintf(to, " TO '%s'; END IF//\nDELIMITER ;\n", name);
 }
 
+/* An import begins to load at once. database-limits@ would come too late, and kill the load. */
+static void withhold_events(FILE *to, const char *site, const char *name)
+{
+	static struct worker_context context;
+
+	if (!context.cluster)
+		worker_load(&context);
+	const struct cluster_share *share = cluster_find_share(context.cluster, site);
+	if (share && site_is_arriving(share))
+		fprintf(to, "REVOKE EVENT ON %s FROM '%s';\n", accounts_scope(name).text, name);
+}
+
 /* The users that have their password and a grant. */
 static int find_complete(struct client *client, const struct site_accounts *accounts,
 			 char password[][DATABASE_PASSWORD_BYTES], int stop,
@@ -138,6 +151,7 @@ int accounts_create(struct client *client, const struct site_accounts *accounts,
 		if (name_set_has(&complete, accounts->name[i]))
 			continue;
 		print_account(client->to, accounts->name[i], password[i]);
+		withhold_events(client->to, accounts->site[i], accounts->name[i]);
 		fputs("SELECT 1;\n", client->to); /* so that `stop` is heard among many new sites */
 		answered = client_answer(client, line, sizeof(line), stop, -1);
 	}

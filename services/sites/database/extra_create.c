@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/database/accounts.h"
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
@@ -75,9 +76,13 @@ static const char *obstacle(const struct round *r, const char *name)
 
 static void grant(struct round *r, const char *user, const char *database)
 {
-	if (!has(r, "grant", user, database))
-		fprintf(r->client.to, "GRANT ALL ON %s TO '%s';\n", accounts_scope(database).text,
-			user);
+	const struct account_scope scope = accounts_scope(database);
+
+	if (has(r, "grant", user, database))
+		return;
+	fprintf(r->client.to, "GRANT ALL ON %s TO '%s';\n", scope.text, user);
+	if (site_is_arriving(r->site)) /* its import loads before database-limits@ has looked */
+		fprintf(r->client.to, "REVOKE EVENT ON %s FROM '%s';\n", scope.text, user);
 }
 
 static void create_database(struct round *r, const char *name)

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/folder_sizes.h"
 #include "services/sites/database/sizes.h"
@@ -89,6 +90,12 @@ const struct watched_site *limits_site_of_folder(const struct server_view *view,
 static bool is_suspended(const struct watched_site *site)
 {
 	return site->share && site->share->suspended;
+}
+
+static bool runs_events(const struct watched_site *site)
+{
+	return site->share && !is_suspended(site) && !site_is_arriving(site->share) &&
+	       !site->locked_out;
 }
 
 static uint64_t size_of_loan(const struct watched_site *site)
@@ -190,7 +197,7 @@ static void judge_size(const struct server_view *view, struct watched_site *site
 	if (size > allowed || view->disk == DISK_FULL)
 		site->privileges =
 			size > 2 * allowed || view->disk != DISK_WELL ? 0 : MAY_ALTER | MAY_EVENT;
-	if (is_suspended(site) || site->locked_out)
+	if (!runs_events(site))
 		site->privileges &= ~(unsigned)MAY_EVENT;
 	else if (site->partial)
 		site->privileges &= site->granted;

@@ -16,7 +16,7 @@
  *    first to go. If it cannot be dropped, it counts for the site's size.
  * 8. Extra databases and users (extra.h) count for their site, and have the privileges of its main
  *    account.
- * 9. A site that is locked out (crashes.h) has no EVENT either.
+ * 9. A site that is locked out (crashes.h), arriving or removed has no EVENT either.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LIMITS_H
 #define SUPERVISOR_SERVICES_DATABASE_LIMITS_H

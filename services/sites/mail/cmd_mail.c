@@ -11,6 +11,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/mail/count.h"
 #include "services/sites/mail/feature.h"
 #include "services/sites/mail/folder.h"
@@ -78,6 +79,8 @@ static const char *state_of(const struct cluster *cluster, const struct cluster_
 		return "quarantine";
 	if (site->suspended)
 		return "suspended";
+	if (site_is_arriving(site))
+		return "arriving";
 	if (!mail_relay(cluster)->url || mail_site(site)->limit == 0)
 		return "off";
 	return sent >= mail_site(site)->limit ? "at-limit" : "on";

@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/mail/count.h"
 #include "services/sites/mail/feature.h"
 #include "services/sites/mail/journal.h"
@@ -143,8 +144,8 @@ static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 	count_load(&site->count, mailer->root, site->config->name, time(NULL));
 	if (site->requested)
 		forget_failures(site);
-	const bool paused = site->config->suspended || now_ms < site->paused_until_ms ||
-			    site->deferred >= 2 * limit;
+	const bool paused = site->config->suspended || site_is_arriving(site->config) ||
+			    now_ms < site->paused_until_ms || site->deferred >= 2 * limit;
 	return (struct turn){.cluster = mailer->cluster,
 			     .site = site->config,
 			     .password = mailer->password,

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "services/node/names/feature.h"
+#include "services/node/outgoing/feature.h"
 #include "services/web/certificates/challenge.h"
 #include "services/web/certificates/unprivileged.h"
 #include "src/base/log.h"
@@ -21,10 +22,26 @@
 #define LONGEST_MS  60000
 #define REPEATS_MAX (CHECKS_MAX / 4)
 
-/* Whether what was last done `then` is to be done again. */
-static bool is_due(const struct host *host, time_t then, time_t longest, time_t now)
+#define ARRIVING_S	 10
+#define ARRIVING_PER_S	 10 /* lookups */
+#define ARRIVING_FETCHES 4  /* one in so many lookups also asks the server */
+
+/* The time between two lookups of an arriving site's name. */
+static time_t arriving_interval(const struct state *state)
 {
-	const time_t interval = host->reach.leads == LEADS_HERE
+	size_t names = 0;
+
+	for (size_t i = 0; i < state->cluster->share_count; i++)
+		if (site_is_arriving(state->site[i].share))
+			names += state->site[i].renewal.host_count;
+	return MIN(MAX(ARRIVING_S, (time_t)names / ARRIVING_PER_S), LOOKUP_S);
+}
+
+/* Whether what was last done `then` is to be done again. `fixed`: that interval, unless it is 0. */
+static bool is_due(const struct host *host, time_t then, time_t longest, time_t fixed, time_t now)
+{
+	const time_t interval = fixed ? fixed
+				: host->reach.leads == LEADS_HERE
 					? HERE_S
 					: MAX(SOON_S, MIN(then - host->since, longest));
 
@@ -35,9 +52,12 @@ static bool is_due(const struct host *host, time_t then, time_t longest, time_t 
 static bool record(struct site_state *site, struct host *host, const struct reach *reach)
 {
 	const enum leads before = host->reach.leads;
-	const bool awaited = !host->checked;
+	const bool awaited = !host->checked || reach->any_here != host->reach.any_here;
 
 	renewal_checked(&site->renewal, host, reach, time(NULL));
+	host->led_away = site_is_arriving(site->share) &&
+			 (host->led_away || (reach->leads == LEADS_ELSEWHERE && !reach->any_here &&
+					     reach->addresses != REACH_NO_ADDRESS));
 	if ((before == LEADS_HERE) != (host->reach.leads == LEADS_HERE))
 		log_info("%s: %s %s here: %s", site->share->name, host->name,
 			 before == LEADS_HERE ? "no longer leads" : "leads", host->reach.reason);
@@ -79,7 +99,7 @@ static bool collect(struct check *check, const struct state *state)
 }
 
 static void start(struct check *check, const char *token, const struct state *state,
-		  const struct host *host)
+		  const struct host *host, bool arriving)
 {
 	int ends[2];
 
@@ -90,8 +110,9 @@ static void start(struct check *check, const char *token, const struct state *st
 			log_warn("confine the check of %s", host->name);
 			_exit(1);
 		}
-		const struct reach reach = reach_check(state->cluster, token, host->name,
-						       check->complete ? NULL : &host->reach);
+		const struct reach reach =
+			reach_check(state->cluster, token, host->name,
+				    check->complete ? NULL : &host->reach, arriving);
 		_exit(write(ends[1], &reach, sizeof(reach)) < 0);
 	}
 	close(ends[1]);
@@ -101,13 +122,13 @@ static void start(struct check *check, const char *token, const struct state *st
 }
 
 /* The name that has waited longest; NULL: none is due. */
-static struct host *due_host(const struct site_state *site, time_t now)
+static struct host *due_host(const struct site_state *site, time_t fixed, time_t now)
 {
 	struct host *due = NULL;
 
 	for (size_t i = 0; i < site->renewal.host_count; i++) {
 		struct host *host = &site->renewal.host[i];
-		if (is_due(host, host->checked, LOOKUP_S, now) &&
+		if (is_due(host, host->checked, LOOKUP_S, fixed, now) &&
 		    (!due || host->checked < due->checked))
 			due = host;
 	}
@@ -151,6 +172,7 @@ bool checks_step(struct checks *checks, struct state *state)
 {
 	const size_t sites = state->cluster->share_count, first = checks->turn;
 	const uint64_t now_ms = loop_now_ms();
+	const time_t arriving_s = arriving_interval(state);
 	char token[CHALLENGE_TOKEN_BYTES] = ""; /* read anew: a restore may replace it */
 	bool changed = false;
 	size_t repeats;
@@ -163,17 +185,19 @@ bool checks_step(struct checks *checks, struct state *state)
 		if (site->checking || now_ms < site->ready_ms)
 			continue;
 		changed |= pass_over(state->cluster, site);
-		const time_t now = time(NULL);
-		const struct host *host = due_host(site, now);
+		const bool arriving = site_is_arriving(site->share);
+		const time_t now = time(NULL), fixed = arriving ? arriving_s : 0;
+		const struct host *host = due_host(site, fixed, now);
 		if (!host)
 			continue;
 		if (!token[0])
 			challenge_keep_token(state->store, REACH_FILE, token);
-		check->repeats = host->fetched && repeats < REPEATS_MAX &&
-				 is_due(host, host->fetched, FETCH_S, now);
+		check->repeats =
+			host->fetched && repeats < REPEATS_MAX &&
+			is_due(host, host->fetched, FETCH_S, fixed * ARRIVING_FETCHES, now);
 		check->complete = check->repeats || !host->fetched;
 		snprintf(check->site, sizeof(check->site), "%s", site->share->name);
-		start(check, token, state, host);
+		start(check, token, state, host, arriving);
 		site->checking = true;
 		checks->turn = (i + 1) % sites;
 		check = free_place(checks, &repeats);

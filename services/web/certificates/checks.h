@@ -3,7 +3,8 @@
  *
  * A name that leads here is checked each hour. Another one is looked up every three minutes, and its
  * server is asked again when its addresses change, or after a quarter of an hour. Both happen
- * sooner while the result is new.
+ * sooner while the result is new. The names of an arriving site are looked up in each round, unless
+ * there are hundreds: the site goes live by the result.
  *
  * Slow servers delay few others: a site has one check at a time, the sites take turns, and servers
  * that were asked before get only a quarter of the children.

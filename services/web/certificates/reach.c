@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <unistd.h>
 
 #include "src/base/crc32.h"
 #include "src/base/subprocess.h"
@@ -13,6 +16,7 @@
 #define CURL	     "/usr/bin/curl"
 #define LOOKUP_TRIES 3 /* resolv.conf allows a second, and a name server may need more */
 #define FETCHES_MAX  4
+#define SERVERS_MAX  2	/* of a zone, that are asked */
 #define MAPPED_BYTES 12 /* before the IPv4 address */
 
 /* RFC 1035, 4.1 */
@@ -213,28 +217,100 @@ static struct reach check_address(const struct cluster *cluster, const char *tok
 	return reach;
 }
 
+/* The names in the NS records of that zone. Returns their number. */
+static size_t find_servers(const char *zone, char server[SERVERS_MAX][NS_MAXDNAME])
+{
+	uint8_t query[NS_PACKETSZ], response[8192];
+	const int length = res_mkquery(ns_o_query, zone, ns_c_in, ns_t_ns, NULL, 0, NULL, query,
+				       sizeof(query));
+	const int size = length > 0 ? res_send(query, length, response, sizeof(response)) : -1;
+	size_t count = 0;
+
+	if (size < HEADER_BYTES || (size_t)size > sizeof(response))
+		return 0;
+	const uint8_t *at = response + HEADER_BYTES, *end = response + size;
+	if (!skip(&at, end, QUESTION_BYTES))
+		return 0;
+	for (unsigned answers = number_at(response + 6);
+	     answers > 0 && count < SERVERS_MAX && skip(&at, end, RECORD_BYTES) &&
+	     number_at(at - 2) <= (size_t)(end - at);
+	     answers--, at += number_at(at - 2))
+		if (number_at(at - RECORD_BYTES) == ns_t_ns)
+			count += dn_expand(response, end, at, server[count], NS_MAXDNAME) > 0;
+	return count;
+}
+
+static bool ask_server(const struct in6_addr *server, const char *name, int type,
+		       struct reach_addresses *found)
+{
+	uint8_t query[NS_PACKETSZ], response[NS_PACKETSZ];
+	struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(NS_DEFAULTPORT)};
+	const struct timeval patience = {.tv_sec = 1};
+	const int length =
+		res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof(query));
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	ssize_t size = -1;
+
+	if (fd < 0)
+		return false;
+	memcpy(&to.sin_addr, server->s6_addr + MAPPED_BYTES, sizeof(to.sin_addr));
+	if (length > 0 &&
+	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) == 0 &&
+	    connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
+	    send(fd, query, (size_t)length, 0) == length)
+		size = recv(fd, response, sizeof(response), 0);
+	close(fd);
+	return size >= HEADER_BYTES && number_at(response) == number_at(query) &&
+	       reach_parse(response, (size_t)size, found);
+}
+
+/* A resolver keeps the old record for hours, while other clients have the new one already. */
+static bool look_up_uncached(const struct cluster *cluster, const char *name,
+			     struct reach_addresses *found)
+{
+	char server[SERVERS_MAX][NS_MAXDNAME];
+	size_t count = 0;
+
+	for (const char *zone = name; count == 0 && strchr(zone, '.'); zone = strchr(zone, '.') + 1)
+		count = find_servers(zone, server);
+	for (size_t i = 0; i < count; i++) {
+		struct reach_addresses own = {0};
+		if (look_up(server[i], ns_t_a, &own) && own.count > 0 &&
+		    IN6_IS_ADDR_V4MAPPED(own.address) && reach_is_public(cluster, own.address) &&
+		    ask_server(own.address, name, ns_t_a, found) &&
+		    ask_server(own.address, name, ns_t_aaaa, found))
+			return found->count > 0; /* none: an alias into another zone, perhaps */
+		found->count = 0;
+	}
+	return false;
+}
+
 struct reach reach_check(const struct cluster *cluster, const char *token, const char *name,
-			 const struct reach *known)
+			 const struct reach *known, bool uncached)
 {
 	struct reach result = {.leads = LEADS_ELSEWHERE, .reason = "it has no address"};
 	struct reach_addresses found = {0};
 	uint32_t digest = 0;
 	int fetches = 0;
+	bool any_here = false;
 
-	if (!look_up(name, ns_t_a, &found) || !look_up(name, ns_t_aaaa, &found))
+	if (!(uncached && look_up_uncached(cluster, name, &found)) &&
+	    (!look_up(name, ns_t_a, &found) || !look_up(name, ns_t_aaaa, &found)))
 		return (struct reach){.leads = LEADS_UNKNOWN, .reason = "its DNS lookup fails"};
 	/* Name servers vary the order. */
 	for (size_t i = 0; i < found.count; i++)
 		digest += crc32(0, found.address[i].s6_addr, sizeof(found.address[i]));
-	digest = digest ? digest : 1;
+	digest = digest ? digest : REACH_NO_ADDRESS;
 	if (known && known->addresses == digest)
 		return *known;
 	for (size_t i = 0; i < found.count && (i == 0 || result.leads != LEADS_ELSEWHERE); i++) {
 		const struct reach one =
 			check_address(cluster, token, name, &found.address[i], &fetches);
+		any_here |= one.leads == LEADS_HERE;
 		if (i == 0 || one.leads > result.leads)
 			result = one;
 	}
 	result.addresses = digest;
+	result.any_here = any_here;
 	return result;
 }

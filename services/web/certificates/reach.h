@@ -17,6 +17,7 @@
 #include "src/config/cluster.h"
 
 #define REACH_ADDRESSES_MAX 32
+#define REACH_NO_ADDRESS    1		       /* as `addresses` */
 #define REACH_FILE	    "supervisor-check" /* of rule 3, among the challenges */
 
 /* Stored. A later one overrides an earlier one (5). */
@@ -25,15 +26,16 @@ enum leads { LEADS_UNKNOWN, LEADS_HERE, LEADS_ELSEWHERE, LEADS_COUNT };
 struct reach {
 	enum leads leads;
 	uint32_t addresses; /* a digest of them; 0: the name servers did not respond */
+	bool any_here;	    /* one address leads here, whatever the others do */
 	char reason[96];
 };
 
 /*
  * Takes up to half a minute. `token` is the content of REACH_FILE. `known` may be NULL. If the name still has those addresses, that is
- * the result, and no server is asked.
+ * the result, and no server is asked. `uncached`: the zone's own name server is asked, if it can be.
  */
 struct reach reach_check(const struct cluster *cluster, const char *token, const char *name,
-			 const struct reach *known);
+			 const struct reach *known, bool uncached);
 
 /* The rest is pure. IPv4 addresses are mapped: ::ffff:192.0.2.1. */
 struct reach_addresses {

@@ -45,7 +45,8 @@ struct pause {
 struct host {
 	char *name;
 	bool implied;
-	bool covered; /* by the present certificate, which may have expired */
+	bool covered;  /* by the present certificate, which may have expired */
+	bool led_away; /* to another server, since its site is arriving */
 	struct reach reach;
 	time_t since;		 /* when the result of its check last changed */
 	time_t checked, fetched; /* in DNS; completely. 0: it is due, and the site waits for it */

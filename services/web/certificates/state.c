@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/web/certificates/feature.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
@@ -119,6 +120,17 @@ static void read_host(const struct reader *reader, char *line)
 	text_format(host->reach.reason, sizeof(host->reach.reason), "%s", rest);
 }
 
+static void read_arrival(const struct reader *reader, char *line)
+{
+	char *rest = text_split(line);
+	struct host *host = state_find_host(reader->site, line);
+
+	if (!host)
+		return;
+	host->reach.any_here = take_number(&rest);
+	host->led_away = take_number(&rest);
+}
+
 static void read_line(struct reader *reader, char *line)
 {
 	struct outlook *outlook = reader->site ? &reader->site->outlook : NULL;
@@ -133,6 +145,8 @@ static void read_line(struct reader *reader, char *line)
 		read_site(reader, rest);
 	} else if (outlook && strcmp(line, "host") == 0) {
 		read_host(reader, rest);
+	} else if (outlook && strcmp(line, "arrival") == 0) {
+		read_arrival(reader, rest);
 	} else if (outlook && strcmp(line, "problem") == 0) {
 		text_format(outlook->problem, sizeof(outlook->problem), "%s", rest);
 	} else if (outlook && strcmp(line, "next") == 0) {
@@ -206,6 +220,9 @@ static void print_site(FILE *to, const struct site_state *site)
 			host->reach.addresses, host->since);
 		print_pause(to, &host->pause);
 		fprintf(to, " %s\n", host->reach.reason);
+		if (site_is_arriving(site->share))
+			fprintf(to, "arrival %s %d %d\n", host->name, host->reach.any_here,
+				host->led_away);
 	}
 }
 

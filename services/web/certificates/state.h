@@ -8,6 +8,7 @@
  *   next STEP TIME TEXT
  *   problem TEXT
  *   host NAME LEADS ADDRESSES SINCE PAUSE REASON
+ *   arrival NAME ANY-HERE LED-AWAY
  *
  * PAUSE is the five numbers of struct pause. Other lines are ignored. The file may be deleted.
  */
