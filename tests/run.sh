@@ -143,11 +143,18 @@ run_tidy() { # FILE
 	fi
 }
 
+php_includes() {
+	PYTHONPATH=image python3 -c 'import sys
+from baking import apache, php
+newest = php.versions()[-1]
+print(*(f"-isystem{path}" for path in apache.php_includes(sys.argv[1], newest.number, newest.release)))' "$CACHE"
+}
+
 # New headers are looked at where a new source includes them. The flags are those of the product's build.
 check_tidy() {
 	local tidy_headers
 	local -a tidy_flags files
-	read -ra tidy_flags <<<"-std=gnu23 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(pkg-config --cflags slirp)"
+	read -ra tidy_flags <<<"-std=gnu23 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(php_includes) $(pkg-config --cflags slirp)"
 	tidy_headers="(^|/)($(new_files '*.h' | paste -sd '|'))\$"
 	mapfile -t files < <(new_files '*.c')
 	mkdir -p "$BUILD/tidy"

@@ -114,6 +114,8 @@ class Planner:
         self.summary, self.room = summary, self.room - needed
         self.planned.add(account.name)
         usual = [word.partition("=")[0] for word in summary["new_site"]]
+        if keys.get("htaccess") == ["yes"]:  # the old Apache had no front controller but that of its rules
+            given = {"rewrite": [""]} | given
         return Job(source, account, keys, [key for key in usual if given.get(key) == [""]], site, exists, progress, self.goes_live)
 
 

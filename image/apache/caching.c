@@ -12,43 +12,13 @@
 	"|BrowserMatch(?!.*gzip)|SetEnvIf\\w*\\s++\"?+(?!" IN_KEY ")|<(Else)?If\\s" \
 	"|.*(\\bexpr\\b|%\\{(?!" IN_KEY ")(LA-|HTTP[:_]|REMOTE_|CONN_|IPV6|TIME)))"
 
-struct watched {
-	ap_configfile_t *file;
-	struct call *call;
-};
-
 static ap_regex_t *depends_on_client;
 
-static apr_status_t read_line(void *line, apr_size_t bytes, void *owner)
+void caching_note_line(struct call *call, const char *line)
 {
-	const struct watched *watched = owner;
-	const apr_status_t status = watched->file->getstr(line, bytes, watched->file->param);
-
-	if (status == APR_SUCCESS && !watched->call->depends_on_client)
-		watched->call->depends_on_client =
+	if (!call->depends_on_client && *call_param(call->connection, "PAGE_CACHE_FETCH"))
+		call->depends_on_client =
 			ap_regexec(depends_on_client, line, 0, NULL, 0) != AP_REG_NOMATCH;
-	return status;
-}
-
-static apr_status_t close_file(void *owner)
-{
-	return ap_cfg_closefile(((struct watched *)owner)->file);
-}
-
-static apr_status_t open_watched(request_rec *r, const char *folder, const char *name,
-				 ap_configfile_t **file, const char **path)
-{
-	struct watched watched = {.call = call_of(r->connection)};
-
-	if (!*call_param(r->connection, "PAGE_CACHE_FETCH"))
-		return AP_DECLINED;
-	*path = ap_make_full_path(r->pool, folder, name);
-	const apr_status_t status = ap_pcfg_openfile(&watched.file, r->pool, *path);
-	if (status == APR_SUCCESS)
-		*file = ap_pcfg_open_custom(r->pool, *path,
-					    apr_pmemdup(r->pool, &watched, sizeof(watched)), NULL,
-					    read_line, close_file);
-	return status;
 }
 
 static void mark_response(request_rec *r)
@@ -65,6 +35,5 @@ static void compile_pattern(apr_pool_t *pool, server_rec *server)
 void caching_register(void)
 {
 	ap_hook_child_init(compile_pattern, NULL, NULL, APR_HOOK_MIDDLE);
-	ap_hook_open_htaccess(open_watched, NULL, NULL, APR_HOOK_MIDDLE);
 	ap_hook_insert_filter(mark_response, NULL, NULL, APR_HOOK_MIDDLE);
 }

@@ -132,7 +132,10 @@ static void register_hooks(apr_pool_t *pool)
 	ap_hook_post_read_request(export_params, NULL, NULL, APR_HOOK_FIRST);
 	fastcgi_register();
 	guard_register();
+	htaccess_register();
 	caching_register();
+	fallback_register();
+	php_register();
 	old_host_register();
 }
 

@@ -6,13 +6,15 @@
 #include <poll.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <util_varbuf.h>
 
 enum { BEGIN_REQUEST = 1, END_REQUEST = 3, PARAMS, STDIN, STDOUT };
 enum { HEADER_BYTES = 8, CONTENT_MAX = 65535, PARAMS_MAX = 1 << 17 };
 
+/* No large buffer is on the stack: each thread would keep its pages. */
 struct record {
 	unsigned char header[HEADER_BYTES];
-	char content[CONTENT_MAX + UCHAR_MAX];
+	char *content; /* for apr_bucket_free() */
 	size_t bytes, padding;
 };
 
@@ -26,17 +28,24 @@ static bool receive(apr_socket_t *from, char *data, size_t bytes)
 	return true;
 }
 
-/* Returns its type, or 0. */
-static int read_record(const struct call *call, struct record *record)
+/* False: the next one is cut off, or of another type. */
+static bool read_record(const struct call *call, int type, struct record *record)
 {
 	apr_socket_t *from = ap_get_conn_socket(call->connection);
 
-	if (!receive(from, (char *)record->header, HEADER_BYTES) || record->header[0] != 1)
-		return 0;
+	if (!receive(from, (char *)record->header, HEADER_BYTES) || record->header[0] != 1 ||
+	    record->header[1] != type)
+		return false;
 	record->bytes = (size_t)record->header[4] << 8 | record->header[5];
 	record->padding = record->header[6];
-	return receive(from, record->content, record->bytes + record->padding) ? record->header[1]
-									       : 0;
+	record->content =
+		apr_bucket_alloc(record->bytes + record->padding, call->connection->bucket_alloc);
+	if (!record->content)
+		return false;
+	if (receive(from, record->content, record->bytes + record->padding))
+		return true;
+	apr_bucket_free(record->content);
+	return false;
 }
 
 /* More than is left, if it is cut off. */
@@ -71,24 +80,23 @@ bool fastcgi_read_params(struct call *call)
 {
 	conn_rec *c = call->connection;
 	struct record record;
-	char pairs[PARAMS_MAX];
-	size_t used = 0;
+	struct ap_varbuf pairs;
 
+	ap_varbuf_init(c->pool, &pairs, 0);
+	pairs.strlen = 0;
 	call->params = apr_table_make(c->pool, 64);
 	call->received = apr_brigade_create(c->pool, c->bucket_alloc);
 	for (int type = BEGIN_REQUEST;
-	     read_record(call, &record) == type && record.bytes <= PARAMS_MAX - used;
-	     type = PARAMS) {
+	     pairs.strlen <= PARAMS_MAX && read_record(call, type, &record); type = PARAMS) {
 		apr_brigade_write(call->received, NULL, NULL, (char *)record.header, HEADER_BYTES);
 		apr_brigade_write(call->received, NULL, NULL, record.content,
 				  record.bytes + record.padding);
+		if (type == PARAMS)
+			ap_varbuf_strmemcat(&pairs, record.content, (int)record.bytes);
+		apr_bucket_free(record.content);
 		call->id = (unsigned)record.header[2] << 8 | record.header[3];
-		if (type != PARAMS)
-			continue;
-		if (record.bytes == 0)
-			return parse_params(call, pairs, pairs + used);
-		memcpy(pairs + used, record.content, record.bytes);
-		used += record.bytes;
+		if (type == PARAMS && record.bytes == 0)
+			return parse_params(call, pairs.buf, pairs.buf + pairs.strlen);
 	}
 	return false;
 }
@@ -104,9 +112,9 @@ static apr_status_t read_body(apr_bucket *bucket, const char **data, apr_size_t 
 	struct call *call = bucket->data;
 	struct record record;
 
-	if (read_record(call, &record) != STDIN)
+	if (!read_record(call, STDIN, &record))
 		return APR_ECONNABORTED;
-	apr_bucket_heap_make(bucket, record.content, record.bytes, NULL);
+	apr_bucket_heap_make(bucket, record.content, record.bytes, apr_bucket_free);
 	if (record.bytes > 0)
 		APR_BUCKET_INSERT_AFTER(bucket, body_bucket(call));
 	return apr_bucket_read(bucket, data, bytes, how);
@@ -223,7 +231,7 @@ static bool send_all(int to, const char *data, ssize_t bytes)
 static void copy(int client, int php)
 {
 	struct pollfd ends[] = {{client, POLLIN, 0}, {php, POLLIN, 0}};
-	char data[CONTENT_MAX];
+	char data[AP_IOBUFSIZE];
 
 	while (poll(ends, 2, -1) > 0) {
 		const bool from_php = ends[1].revents != 0;

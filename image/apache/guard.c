@@ -153,7 +153,7 @@ static int guard(request_rec *r)
 	if (r->proxyreq != PROXYREQ_NONE)
 		return refuse(r, "this server is no proxy");
 	if (r->finfo.filetype == APR_NOFILE)
-		return HTTP_NOT_FOUND;
+		return fallback_handle_missing(r);
 	if (!locate(r, &file))
 		return refuse(r, "it is outside the site");
 	if (either_matches(hidden, &file) || is_listed(r, "SITE_CLOSED", &file))

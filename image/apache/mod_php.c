@@ -1,14 +1,36 @@
 /*
  * `php_value` and `php_flag`. <IfModule> knows this module by the name of this file.
  *
- * release.php.in applies the values. php-fpm's own PHP_VALUE would stay in the worker, for the pages
- * of other folders.
+ * The PHP extension in php/ applies the values. php-fpm's own PHP_VALUE would stay in the worker, for
+ * the pages of other folders.
  */
 #include "site.h"
 
-#include <apr_atomic.h>
-
 APLOG_USE_MODULE(php);
+
+#define OLD_PHP	   "^\\s*<IfModule\\s+\"?(mod_php[4-8]\\.c|php[4-8]_module)\"?\\s*>"
+#define OF_ENGINE  "^\\s*php_(flag|value)\\s+\"?engine\\b"
+#define OUR_MODULE "<IfModule mod_php.c>\n"
+
+static ap_regex_t *old_php, *of_engine;
+
+/*
+ * The section of an earlier PHP module is entered, but only for `engine`: to skip that would run
+ * uploaded scripts. Its other values are for that PHP and its host, such as cPanel's session.save_path.
+ */
+void php_adapt_line(char *line, unsigned *depth)
+{
+	const char *text = line + strspn(line, " \t");
+
+	if (*depth == 0 && ap_regexec(old_php, line, 0, NULL, 0) == 0) {
+		apr_cpystrn(line, OUR_MODULE, strlen(line) + 1);
+		*depth = 1;
+	} else if (*depth > 0 && *text == '<') {
+		*depth = text[1] == '/' ? *depth - 1 : *depth + 1;
+	} else if (*depth > 0 && ap_regexec(of_engine, line, 0, NULL, 0) != 0) {
+		*line = *line && *line != '\n' ? '#' : *line;
+	}
+}
 
 static apr_table_t *values_of(const request_rec *r)
 {
@@ -38,17 +60,26 @@ static int add_line(void *owner, const char *name, const char *value)
 
 void php_export_values(request_rec *r)
 {
-	static apr_uint32_t logged;
+	const char *prepend = apr_table_get(values_of(r), "auto_prepend_file");
 	apr_array_header_t *lines = apr_array_make(r->pool, 8, sizeof(char *));
 
 	apr_table_do(add_line, lines, values_of(r), NULL);
-	if (lines->nelts == 0)
-		return;
-	apr_table_setn(r->subprocess_env, "HTACCESS_PHP", apr_array_pstrcat(r->pool, lines, '\n'));
-	if (!apr_atomic_xchg32(&logged, 1))
-		ap_log_error(APLOG_MARK, APLOG_WARNING, 0, r->server,
-			     "php_value and php_flag have no effect where .user.ini or the key "
-			     "`php` sets auto_prepend_file");
+	if (lines->nelts > 0)
+		apr_table_setn(r->subprocess_env, "HTACCESS_PHP",
+			       apr_array_pstrcat(r->pool, lines, '\n'));
+	if (prepend) /* for release.php.in */
+		apr_table_setn(r->subprocess_env, "HTACCESS_PREPEND", prepend);
+}
+
+static void compile_patterns(apr_pool_t *pool, server_rec *server)
+{
+	old_php = ap_pregcomp(pool, OLD_PHP, AP_REG_ICASE);
+	of_engine = ap_pregcomp(pool, OF_ENGINE, AP_REG_ICASE);
+}
+
+void php_register(void)
+{
+	ap_hook_child_init(compile_patterns, NULL, NULL, APR_HOOK_MIDDLE);
 }
 
 static const char *set_value(cmd_parms *command, void *values, const char *name, const char *value)

@@ -18,7 +18,7 @@ struct call {
 	apr_table_t *params;
 	apr_bucket_brigade *received; /* the records up to the body */
 	unsigned id;
-	bool depends_on_client;
+	bool depends_on_client, has_routes; /* by the .htaccess files that were read */
 };
 
 extern const char *site_directory, *site_php_socket;
@@ -39,10 +39,20 @@ void fastcgi_pass_through(struct call *call);
 
 bool php_is_off(const request_rec *r);
 void php_export_values(request_rec *r);
+/* May shorten the line. `depth` is 0 at the beginning of a file. */
+void php_adapt_line(char *line, unsigned *depth);
+
+void caching_note_line(struct call *call, const char *line);
+void fallback_note_line(struct call *call, const char *line);
+/* A handler, for a request whose file does not exist. */
+int fallback_handle_missing(request_rec *r);
 
 void fastcgi_register(void);
 void guard_register(void);
+void htaccess_register(void);
 void caching_register(void);
+void fallback_register(void);
+void php_register(void);
 void old_host_register(void);
 
 #endif

@@ -10,7 +10,7 @@ import os
 import re
 from typing import Iterable, Iterator, NamedTuple, Sequence
 
-from . import IMAGE, BakeError
+from . import IMAGE, BakeError, apache
 from .archive import Archive
 from .debs import Debs, package_list
 from .image import LIBRARIES, Image
@@ -111,6 +111,9 @@ def add(image: Image, version: Version, more: Sequence[str] = ()) -> Debs:
         image.whole_tree(f"{LIBRARIES}/gconv", (), where)  # the character sets of iconv
         later = set(version.optional) - set(more)
         _add_extensions(image, (extension for extension in _extensions(debs, version) if extension.name not in (*LEFT_OUT, *later)))
+        ours = f"/usr/lib/php/{number}/htaccess.so"
+        image.tree.file(ours, apache.php_extension(debs, number, version.release))
+        image.tree.file(f"/etc/php/{number}/cgi/conf.d/{USUAL_PRIORITY}-htaccess.ini", f"extension={ours}\n".encode())
     image.host_files(os.path.join(IMAGE, "php.ini"), f"/etc/php/{number}/cgi/php.ini")
     return debs
 

@@ -109,7 +109,7 @@ def cluster_file(keys, sites, php_version=None, top=(), tunnel=None, earlier=Non
     for index, share in enumerate(sites):
         lines += ["", f"[share {share.name}]", f"address = {'nfs-b' if index % 2 else 'nfs-a'}",
                   f"seed = {SITE_IN_IMAGE}/{share.name}", f"user = {USER + index}", f"port = {PORT + index}",
-                  *(production.site_lines(share.lines) if tunnel else share.lines)]
+                  *(production.site_lines(share.lines, earlier) if tunnel else share.lines)]
         lines += [production.HOST_NAMES] if tunnel and index == 0 else []
     return "\n".join(lines) + "\n"
 

@@ -13,6 +13,7 @@ from installation.default_settings import OF_CLUSTER, OF_SITES  # type: ignore[i
 NETWORK = "10.78.0"  # inside the tunnel
 FAILBACK = "20s"  # at least three leases
 HOST_NAMES = "names = 127.0.0.1 localhost"  # of the first site: an unknown name is refused
+FORMER = {"private-networks": "closed", "htaccess-deny": "yes"}  # `cluster create` once wrote these
 MORE_MEMORY_MIB = 128  # for the larger images, nginx and php-fpm
 IMAGE_OPTIONS = ("--disk", "--append", "rdinit=/boot-from-disk")  # only these images have the tunnel
 X25519_SECRET_DER = bytes.fromhex("302e020100300506032b656e04220420")
@@ -24,15 +25,19 @@ def missing(lines: Iterable[str], settings: dict[str, str]) -> list[str]:
 
 
 def top_lines(lines: list[str], earlier: str | None) -> list[str]:
-    """A stored demo gets no key that is newer than its `earlier` file: a changed file would replace the applied settings."""
+    """A stored demo gets the keys of its `earlier` file: a changed file would replace the applied settings."""
     settings = OF_CLUSTER | OF_SITES | {"updates": "none"}  # the demo contacts nobody
-    newer = [] if earlier is None else missing(earlier.partition("\n[")[0].splitlines(), settings)
-    return [*lines, *(line for line in missing(lines, settings) if line not in newer)]
+    if earlier is not None:
+        known, keys = settings | FORMER, (line.partition(" =")[0] for line in earlier.partition("\n[")[0].splitlines())
+        settings = {key: known[key] for key in keys if key in known}
+    return [*lines, *missing(lines, settings)]
 
 
-def site_lines(lines: tuple[str, ...]) -> list[str]:
-    """As `site add` writes them. A site that is kept warm cannot rest."""
+def site_lines(lines: tuple[str, ...], earlier: str | None = None) -> list[str]:
+    """As `site add` writes them. A site that is kept warm cannot rest. The sites of a stored demo keep their server."""
     settings = dict(word.split("=") for word in OF_SITES["new-site"].split())
+    if earlier is None or "\nhtaccess = yes" in earlier:
+        settings["htaccess"] = "yes"
     if not missing(lines, {"warm-up": ""}):
         settings["idle-stop"] = "never"
     return [*lines, *missing(lines, settings)]

@@ -27,7 +27,7 @@ OUTSIDE = "10.99.200.1"
 NODES = {"data1": "data", "data2": "data", "php1": "php", "web1": "web"}
 SERVICES = {"data": "settings-store share-dirs share-owner@%{sites.standing} %{share-owners} certificates history backup "
                     "%{notify} database@%{databases}",
-            "php": "settings php-cgi@%{shares} site-limits", "web": "settings lighttpd %{notify}"}
+            "php": "settings php-cgi@%{shares} apache@%{shares.htaccess} site-limits", "web": "settings lighttpd %{notify}"}
 NOTHING = "kind = oneshot\nstart = /bin/true\n"
 # As a mount would, it waits for the site's directory. A sandbox that is made earlier never sees it.
 MOUNT = "kind = oneshot\nstart = /bin/sh -c 'until [ -d /srv/%i ]; do sleep 0.1; done'\nstart-timeout = none\n"

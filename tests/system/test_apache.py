@@ -17,10 +17,13 @@ from outside import whole_log
 from supervised import BINARY, wait_for
 from test_page_cache import PAGE, cached, result
 from test_web_server import TELL, pytestmark  # noqa: F401
+from unpacked import PHP_VERSIONS
 
 YES = "htaccess = yes\n"
 SITES = {"a": YES + "closed = /closed *.sql\nno-php = /uploads\npassword = /team /.htpasswd\nlogin-limit = 20/1h", "b": "",
-         "c": YES + "page-cache = 1h", "d": YES + "idle-stop = never\nroot = /public"}
+         "c": YES + "page-cache = 1h", "d": YES + "idle-stop = never\nroot = /public",
+         "e": YES + "rewrite = front-controller\nno-php = /up", "f": YES + f"front-controllers = /shop/v2\nphp-version = {PHP_VERSIONS[0]}",
+         "g": YES + "rewrite = front-controller\nrate-limit = *.php 3/1h\nupload = 1M\nphp = auto_prepend_file=/srv/g.example/waf.php"}
 SCRIPT = "<?php echo 'r', 'an';"
 PASSWORDS = "ann:{SHA}" + base64.b64encode(hashlib.sha1(b"secret").digest()).decode() + "\n"
 numbers = itertools.count()
@@ -144,14 +147,58 @@ def test_a_script_is_run_or_refused_whatever_its_handler(node, rules, name, expe
     assert get(node, folder(node, rules, {name if "." in name else f"{name}.php": SCRIPT}) + f"/{name}") == expected
 
 
-def test_a_php_value_takes_effect_in_its_folder_alone_or_is_in_the_log(node):
-    page = {"v.php": "<?php echo $first ?? '', ini_get('precision'), ini_get('max_input_vars');", "first.php": "<?php $first = 'first ';"}
-    path = folder(node, "php_value precision 7\nphp_value max_input_vars 5\nphp_value auto_prepend_file first.php", page)
-    other = folder(node, "", page)
+@pytest.mark.parametrize("host", ["a.example", "f.example"])
+def test_a_php_value_takes_effect_in_its_folder_alone(node, host):
+    page = {"v.php": "<?php echo $first ?? '', ini_get('precision'), ' ', count($_POST), ' ', ini_get('allow_url_fopen');",
+            "first.php": "<?php $first = 'first ';", "waf.php": "<?php $first = 'waf ';"}
+    values = "php_value precision 7\nphp_value max_input_vars 1500\nphp_flag allow_url_fopen off\nphp_value auto_prepend_file first.php"
+    paths = [folder(node, values, page, host), folder(node, "", page, host),
+             folder(node, values, page | {".user.ini": "auto_prepend_file=waf.php"}, host)]
+    form = {"method": "POST", "body": "&".join(f"f{n}=" for n in range(1200)), "Content_Type": "application/x-www-form-urlencoded"}
     for _ in range(8):
-        assert (get(node, f"{path}/v.php"), get(node, f"{other}/v.php")) == ("first 71000", "141000")
-    logs(node, "php-cgi", "php_value max_input_vars 5 has no effect")
-    assert whole_log(node.supervised, "php-cgi@a.example").count("has no effect") == 1
+        found = [get(node, f"{path}/v.php", host, **form) for path in paths]
+        assert found in (["first 7 1200 1", f"14 {cut} 1", "waf 7 1200 1"] for cut in (1000, 1001))
+
+
+def test_a_php_value_holds_beside_the_keys_prepended_file_and_lifts_no_upload_limit(node):
+    put(node, "waf.php", "<?php echo 'waf ';", "g.example")
+    path = folder(node, "php_value precision 7\nphp_value post_max_size 1G", {"v.php": "<?php echo ini_get('precision');"}, "g.example")
+    assert get(node, f"{path}/v.php", "g.example") == "waf 7"
+    assert get(node, f"{path}/v.php", "g.example", method="POST", Content_Length="50000000") == 413
+
+
+def test_the_section_of_an_earlier_php_only_switches_php_off(node):
+    section = "<IfModule mod_php7.c>\nphp_value precision 7\nphp_admin_value a \\\n b\n<Files a.php>\nphp_flag engine off\n</Files>\n</IfModule>\n"
+    path = folder(node, section + "php_value serialize_precision 5", {"v.php": "<?php echo ini_get('precision'), ini_get('serialize_precision');"})
+    assert (get(node, f"{path}/a.php"), get(node, f"{path}/v.php")) == (403, "145")
+
+
+def test_a_site_without_rules_has_its_front_controllers_and_error_pages(node):
+    for host in ("e.example", "f.example"):
+        for name in ("blog/index.php", "wp-content/index.php", "up/index.php", "shop/v2/index.php"):
+            put(node, name, TELL, host)
+    for path, script in {"/a/b": "/index.php", "/blog/old.php": "/blog/index.php", "/wp-content/x.css": "/index.php", "/up/x": "/index.php",
+                         "/tag/a%2Fb": "/index.php"}.items():
+        told = node.tell(f"{path}?q=%26", host="e.example", method="POST", body="p=1", Content_Type="application/x-www-form-urlencoded")
+        assert (told["server"]["SCRIPT_NAME"], told["server"]["REQUEST_URI"]) == (script, f"{path}?q=%26")
+        assert (told["get"], told["post"]) == ({"q": "&"}, {"p": "1"})
+    assert node.tell("/shop/v2/cart", host="f.example")["server"]["SCRIPT_NAME"] == "/shop/v2/index.php"
+    put(node, "404.html", "gone", "f.example")
+    put(node, "500.html", "broken", "f.example")
+    put(node, "fails.php", "<?php fail();", "f.example")
+    assert [((one := node.ask(path, "f.example")).status, one.body) for path in ("/blog/x", "/fails.php")] == [(404, b"gone"), (500, b"broken")]
+
+
+@pytest.mark.parametrize("rules, status", [
+    ("Options -Indexes", 200), ("Require all denied", 403),
+    ("RewriteEngine On\nRewriteRule ^old$ /new [L,R=301]\nRewriteRule \\.zip$ - [F]\nRewriteRule ^b https://b.example/", 200),
+    ("RewriteEngine On\nRewriteRule ^page$ a.php [L]", 404), ("ErrorDocument 404 gone", 404), ("FallbackResource disabled", 404)])
+def test_a_sites_own_routes_replace_the_front_controller(node, rules, status):
+    assert node.ask(folder(node, rules, host="e.example") + "/missing", "e.example").status == status
+
+
+def test_a_rate_limit_for_scripts_counts_the_pages_of_a_front_controller(node):
+    assert [node.ask(path, "g.example", source="127.0.0.7").status for path in ("/", "/a", "/b.css", "/c", "/name.txt")] == [200, 200, 200, 429, 200]
 
 
 def test_no_rewrite_leads_past_the_guards_of_the_cluster_file(node):
@@ -252,8 +299,8 @@ def test_the_clusters_own_requests_pass_a_site_that_denies_all(node):
 
 def test_apache_comes_and_goes_with_the_key_and_rests_with_its_site():
     with Front(sites(a="", b="")) as node:
-        path = folder(node, "Require all denied")
-        for keys, expected in (("", "ran"), (YES, 403), ("", "ran"), (YES + "idle-stop = 5s", 403)):
+        path = folder(node, "Require ip 127.0.0.1")
+        for keys, expected in (("", 403), (YES, "ran"), ("", 403), (YES + "idle-stop = 5s", "ran")):
             node.reload(sites(a=keys, b=""))
             wait_for("the change", lambda: get(node, f"{path}/a.php") == expected and get(node, "/name.txt") == "a.example")
         assert node.tell("/", host="a.example")

@@ -326,8 +326,7 @@ def test_a_node_knows_what_production_lacks_and_one_command_adds_the_new_setting
     def lacks():
         return json.loads(cluster.run("site", "list", "--json").stdout)["lacks"]
 
-    assert lacks() == ["backups (key backup)", "a mail relay (key mail-relay)", "closed folders (key htaccess-deny)",
-                       "a second admin (key operator-key)", "messages (key notify)"]
+    assert lacks() == ["backups (key backup)", "a mail relay (key mail-relay)", "a second admin (key operator-key)", "messages (key notify)"]
     more = f"operator-key = admin {cluster.public('stranger')}\nnotify = http://{OWN_ADDRESS}/\nidle-stop = never\n"
     cluster.run("apply", "-", "--yes", feed=more + cluster.config())
     assert "--yes applies it" in cluster.run("cluster", "defaults", code=1).stderr
@@ -369,6 +368,17 @@ def test_a_wrong_edit_changes_nothing(cluster, words, message):
     done = cluster.nodes["data1"].ctl("site", *words, "--yes")
     assert done.returncode == 1 and message in done.stderr
     assert cluster.config() == cluster.cluster_file()
+
+
+def test_a_new_site_gets_apache_unless_somebody_declines(cluster):
+    """A folder with a password in its .htaccess was public."""
+    def lines(*keys):
+        return re.findall(r"(?m)^\+ (htaccess.*)", cluster.run("site", "add", "new.example", *keys, code=1).stdout)
+
+    assert [lines(), lines("htaccess=no"), lines("htaccess=")] == [["htaccess = yes"], ["htaccess = no"], []]
+    for usual, expected in (("new-site = cache=1h\n", ["htaccess = yes"]), ("new-site = htaccess=no\n", ["htaccess = no"]), ("", ["htaccess = yes"])):
+        cluster.run("apply", "-", "--yes", feed=usual + re.sub(r"(?m)^new-site.*\n", "", cluster.config()))
+        assert lines() == expected
 
 
 def test_apply_refuses_an_unknown_key_for_new_sites(cluster):

@@ -64,12 +64,12 @@ def test_a_new_cluster_takes_2000_sites_and_the_manual_has_its_settings(client):
     for key, value in (client.machines_file.OF_CLUSTER | client.machines_file.OF_SITES).items():
         assert re.search(rf"\| `{key}` \| \[?`{value}`", (TOP / "docs/start/install.md").read_text())
     own = planned(client, EXAMPLE + 'new-site = "closed=/a /b" database=no\n')
-    assert own.endswith("user = 1001\nclosed = /a /b\ndatabase = no\n")
+    assert own.endswith("user = 1001\nclosed = /a /b\ndatabase = no\nhtaccess = yes\n")
 
 
 def test_the_first_site_gets_each_value_of_a_repeated_key(client):
     text = planned(client, EXAMPLE + 'new-site = "header=X-A: 1", \\\n "header=X-B: 2"\nnew-site = quota=1G\n')
-    assert text.endswith("database = yes\nheader = X-A: 1\nheader = X-B: 2\nquota = 1G\n")
+    assert text.endswith("database = yes\nheader = X-A: 1\nheader = X-B: 2\nquota = 1G\nhtaccess = yes\n")
 
 
 def test_check_warns_of_an_unknown_key_for_new_sites(client, tmp_path):

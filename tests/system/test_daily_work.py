@@ -51,7 +51,7 @@ def test_a_new_site_has_the_usual_settings_and_can_be_filled_at_once(h):
     h.do(h.active(), "database", "load", SHOP, input="CREATE TABLE posts (title TEXT); INSERT INTO posts VALUES ('hello');")
     h.fill("<?php echo 'good';")
     assert said.endswith(f"https://{SHOP}/\nnext: supervisor -H testing fill {SHOP} DIRECTORY\n") and "if applied" not in said
-    assert h.do("web1", "config").stdout.endswith("workers = 2\nrewrite = front-controller\ndatabase = yes\nQuota = 2G\n")
+    assert h.do("web1", "config").stdout.endswith("workers = 2\nrewrite = front-controller\nhtaccess = yes\ndatabase = yes\nQuota = 2G\n")
     h.do("php1", "restart", f"php-cgi@{SHOP}")  # without NFS, it may have started before its directory was made
     wait_for("its front controller", lambda: h.get(SHOP, "/no/such/page") == (200, "good"), SLOW_S)
 

@@ -84,10 +84,10 @@ def test_an_application_in_a_folder_has_its_own_front_controller(site):
     assert site.ask("/blog/hello", "c.example").status == 404
 
 
-def test_a_script_in_a_folder_that_only_its_site_may_enter_is_run(site):
+def test_a_script_of_mode_600_is_run(site):
     put(site, "b.example", "own/page.php", TELL)
-    os.chown(site.path("b.example", "own"), 1001, 1001)
-    site.path("b.example", "own").chmod(0o700)
+    os.chown(site.path("b.example", "own/page.php"), 1001, 1001)
+    site.path("b.example", "own/page.php").chmod(0o600)
     assert site.tell("/own/page.php/x")["server"]["SCRIPT_NAME"] == "/own/page.php"
 
 

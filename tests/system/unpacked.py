@@ -72,7 +72,8 @@ def write_tree(root):
 
 
 def digest_of_inputs():
-    paths = [path for pattern in ("packages", "php.ini", "php/*", "apache/*", "roles/*", "root/**/*", "baking/*.py") for path in IMAGE.glob(pattern)]
+    paths = [path for pattern in ("packages", "php.ini", "php/*", "apache/**/*", "roles/*", "root/**/*", "baking/*.py")
+             for path in IMAGE.glob(pattern)]
     for release in {version.release for version in php.versions()}:
         paths += [path for path in pathlib.Path(Archive(CACHE, release).where).glob("*.plan") if path.name.startswith(tuple(IMAGES))]
     contents = [path.read_bytes() for path in sorted([*paths, pathlib.Path(__file__)]) if path.is_file()]

@@ -117,6 +117,7 @@ def test_a_missing_htaccess_costs_no_request(provider, measured):
         assert cluster.get(path, site)[0] == 200
         return time.monotonic() - begun
 
+    provider.do("site", "set", "b.example", "htaccess=no", "--yes")
     seconds("blog.example", path)
     before = asked()
     for _ in range(50):

@@ -92,7 +92,9 @@ def test_wordpress_is_added(hosting):
 
 @pytest.mark.parametrize("site, root", [(BLOG, "wordpress"), (SITE, ".")])
 def test_a_folder_is_closed_when_a_plugin_writes_its_htaccess(hosting, site, root):
-    """The blog has Apache."""
+    """Only the blog keeps its Apache."""
+    if site != BLOG:
+        hosting.do("site", "set", site, "htaccess=no", "--yes")
     for code, status in (("mkdir('paid'); touch('paid/a.zip');", 200), ("file_put_contents('paid/.htaccess', 'deny from all');", 403)):
         hosting.do("run", site, "--", "php", "-r", f"chdir('{root}'); {code}")
         wait_for(f"status {status}", lambda: hosting.page("/paid/a.zip", site)[0] == status or time.sleep(1))

@@ -56,6 +56,16 @@ static bool set_new_site(struct parser *parser, const struct place *place, const
 	return true;
 }
 
+/* Every new site obeys its .htaccess files, unless `new-site` has that key itself. */
+static void resolve(struct parser *parser)
+{
+	struct words *usual = &site_settings(parser->cluster)->new_site;
+
+	if (!site_edit_has_key(usual, "htaccess") &&
+	    !words_add(parser->arena, usual, "htaccess=yes"))
+		config_report_add(parser->report, parser->file, 0, "out of memory");
+}
+
 static void warn(const struct cluster *cluster, struct config_report *warnings)
 {
 	host_names_warn(cluster, warnings);
@@ -86,7 +96,8 @@ static const char *refuse_change(const struct cluster *old, const struct cluster
 }
 
 static const struct key top_keys[] = {
-	{"new-site", "`none`", "settings that `site add` writes, such as `quota=5G database=yes`",
+	{"new-site", "`none`",
+	 "settings that `site add` writes beside `htaccess=yes`, such as `quota=5G database=yes`",
 	 REPEATS | COMMAS, .set = set_new_site},
 	{0},
 };
@@ -130,6 +141,7 @@ static const struct override_rule override_rules[] = {
 
 const struct feature site_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct site_settings), NULL},
+	.resolve = resolve,
 	.warn = warn,
 	.refuse_change = refuse_change,
 	.warn_of_change = host_names_warn_of_change,

@@ -45,12 +45,18 @@ static bool is_given(const struct new_site *site, const char *key)
 	return false;
 }
 
+bool site_edit_has_key(const struct words *settings, const char *key)
+{
+	for (size_t i = 0; i < settings->count; i++)
+		if (same_key(settings->word[i], key))
+			return true;
+	return false;
+}
+
 static bool omits_usual(const struct new_site *site, const char *setting)
 {
-	for (size_t i = 0; i < site->usual.count; i++)
-		if (same_key(site->usual.word[i], setting))
-			return strcmp(setting + key_length(setting), "=") == 0;
-	return false;
+	return site_edit_has_key(&site->usual, setting) &&
+	       strcmp(setting + key_length(setting), "=") == 0;
 }
 
 bool site_edit_may_be_usual(const char *setting)

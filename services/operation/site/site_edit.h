@@ -14,6 +14,7 @@ struct new_site {
 	struct words usual; /* KEY=VALUE, unless `setting` has the key. KEY= there only omits it */
 };
 
+bool site_edit_has_key(const struct words *settings, const char *key);
 bool site_edit_may_be_usual(const char *setting);
 /* `cluster` is what `text` says. Chooses `address`, `user` and `port`, unless the settings do. */
 const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,

@@ -81,7 +81,7 @@ static void note_htaccess(struct walk *walk, int fd, const struct stat *st, int 
 			   ".htaccess` translates simple rules for cluster.conf");
 	if (((off_t)size != st->st_size || htaccess_denies(text, size)) &&
 	    walk->denials++ < DENIALS_NAMED)
-		note(walk, "%s denies access, and may have no effect here", walk->path);
+		note(walk, "%s denies access, and may close more here", walk->path);
 }
 
 static void note_user_ini(const struct walk *walk, int fd)
@@ -181,7 +181,7 @@ int inspect_tree(int fd, struct inspection *inspection)
 		note(&walk, "%lu more were left out", walk.left_out - LEFT_OUT_NAMED);
 	if (walk.denials > 0)
 		note(&walk,
-		     "%lu .htaccess files deny access: what they guard may be public until "
+		     "%lu .htaccess files deny access: their folders may be closed until "
 		     "the site has `htaccess = yes`",
 		     walk.denials);
 	if (walk.private > 0)

@@ -127,11 +127,6 @@ static void warn(const struct cluster *cluster, struct config_report *warnings)
 	}
 }
 
-static const char *lacks(const struct cluster *cluster)
-{
-	return web_settings(cluster)->obeys_denials ? NULL : "closed folders (key htaccess-deny)";
-}
-
 static const struct worker workers[] = {
 	{"one-address", one_address_worker},
 	{"passwords", passwords_worker},
@@ -145,7 +140,6 @@ const struct feature lighttpd_feature = {
 	.keys[KEYS_SITE] = {web_site_keys, sizeof(struct web_site), &site_defaults},
 	.resolve = resolve,
 	.warn = warn,
-	.lacks = lacks,
 	.override_rules = web_override_rules,
 	.variables = web_variables,
 	.workers = workers,

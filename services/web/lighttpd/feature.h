@@ -17,7 +17,7 @@ struct web_settings {
 	const char *balance; /* of sites that do not set it */
 	bool front;	     /* nginx is in front of lighttpd */
 	enum { UNKNOWN_BY_ADDRESS, UNKNOWN_FIRST_SITE, UNKNOWN_REFUSE } unknown_hosts;
-	bool obeys_denials;	     /* of .htaccess files, in the sites without Apache */
+	bool htaccess_deny;	     /* unused; stored cluster files have the key */
 	struct words proxies;	     /* addresses, maybe with a prefix length */
 	uint32_t client_requests;    /* concurrent ones on a web node; 0: no limit */
 	uint32_t client_connections; /* the same */

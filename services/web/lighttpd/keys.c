@@ -303,9 +303,8 @@ const struct key web_top_keys[] = {
 	 "`refuse` (none)",
 	 0, KIND_ENUM, .at = AT(unknown_hosts), .words = "by-address first-site refuse",
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
-	{"htaccess-deny", "`no`",
-	 "`yes`: a `.htaccess` that denies everything closes its folder, also without `htaccess`",
-	 0, KIND_BOOL, .at = AT(obeys_denials),
+	{"htaccess-deny", "`no`", "has no effect: access rules always close their folder", 0,
+	 KIND_BOOL, .at = AT(htaccess_deny),
 	 .parts = PART(CLUSTER_SETTINGS) | PART(CLUSTER_SHARES)},
 	{"trusted-proxy", "none",
 	 "addresses or networks of proxies whose X-Forwarded-For and X-Forwarded-Proto headers are "

@@ -92,10 +92,7 @@ char *site_rules(struct arena *arena, const struct cluster *cluster,
 	put_each(out, "host-root", &web_site(site)->host_roots, 1);
 	if (web_site(site)->front_controller)
 		put_rule(out, "rewrite", "");
-	if (site_has_apache(site))
-		put_rule(out, "apache", "");
-	else if (top->obeys_denials)
-		put_rule(out, "denials", "");
+	put_rule(out, site_has_apache(site) ? "apache" : "denials", "");
 	if (site->suspended)
 		put_rule(out, "suspended", "");
 	if (web_site(site)->dashboard)

@@ -5,9 +5,13 @@
  * They create the file .NAME.LIMIT in DIRECTORY when NAME reaches that limit. nginx can only append
  * to a log, so each file is removed once it is seen.
  *
+ * .SITE.htaccess has the path of a file whose rules have closed more than they may mean. It raises
+ * the alarm `htaccess`.
+ *
  * It also guards the room in DIRECTORY, which is memory. The services that store the access logs look
  * only every few seconds, and may wait for a file server. A flood of long requests is faster.
  */
+#include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -68,28 +72,61 @@ static const struct limit log_limit = {
 	.text = "had more requests than its access log could store, and lines were dropped; see "
 		"`log access-logs` for the clients"};
 
+static const struct limit closed_folder = {
+	.ending = ".htaccess",
+	.text = "is private, a link, too large, or has access rules that need Apache, so its "
+		"clients get 403"};
+
 struct reached {
 	char name[NAME_BYTES];
+	char file[200]; /* of closed_folder */
 	const struct limit *limit;
 	uint64_t until_ms;
 };
 
 /* Without room, it replaces the oldest. */
-static void note(struct reached *all, const char *name, const struct limit *limit)
+static struct reached *place_of(struct reached *all, const char *name, const struct limit *limit)
 {
 	struct reached *place = all;
 
 	for (struct reached *one = all; one < all + REACHED_MAX; one++) {
-		if (one->limit == limit && strcmp(one->name, name) == 0) {
-			place = one;
-			break;
-		}
+		if (one->limit == limit && strcmp(one->name, name) == 0)
+			return one;
 		if (one->until_ms < place->until_ms)
 			place = one;
 	}
 	snprintf(place->name, sizeof(place->name), "%.*s", NAME_BYTES - 1, name);
 	place->limit = limit;
-	place->until_ms = loop_now_ms() + ALARM_MS;
+	place->until_ms = 0;
+	return place;
+}
+
+static void note(struct reached *all, const char *name, const struct limit *limit)
+{
+	place_of(all, name, limit)->until_ms = loop_now_ms() + ALARM_MS;
+}
+
+/* A site's alarm names one file, until that has refused nobody for ALARM_MS. */
+static void note_closed(struct reached *all, const char *site, DIR *directory, const char *report)
+{
+	char file[sizeof(all->file)] = "";
+	const int fd = openat(dirfd(directory), report, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	const ssize_t bytes = fd < 0 ? -1 : read(fd, file, sizeof(file) - 1);
+
+	if (fd >= 0)
+		close(fd);
+	if (bytes <= 0) /* lighttpd is about to write it */
+		return;
+	for (char *at = file; *at; at++)
+		if (!isprint((unsigned char)*at))
+			*at = '?';
+	struct reached *place = place_of(all, site, &closed_folder);
+	if (place->until_ms <= loop_now_ms() || strcmp(place->file, file) == 0) {
+		memcpy(place->file, file, sizeof(file));
+		place->until_ms = loop_now_ms() + ALARM_MS;
+	}
+	if (unlinkat(dirfd(directory), report, 0) < 0)
+		log_warn("remove %s", report);
 }
 
 static bool is_among(char **words, const char *word)
@@ -109,6 +146,8 @@ static void collect(DIR *directory, char **php_addresses, struct reached *all)
 		if (file[0] != '.' || ending == file)
 			continue;
 		snprintf(name, sizeof(name), "%.*s", (int)(ending - file - 1), file + 1);
+		if (strcmp(ending, closed_folder.ending) == 0)
+			note_closed(all, name, directory, file);
 		for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
 			if (strcmp(ending, limits[i].ending) == 0) {
 				if (!limits[i].of_php_node || is_among(php_addresses, name))
@@ -187,10 +226,17 @@ static void await_next_look(DIR *directory, int writes)
 
 static void raise_alarms(const struct reached *all)
 {
-	for (const struct reached *one = all; one < all + REACHED_MAX; one++)
-		if (one->limit && loop_now_ms() < one->until_ms)
+	for (const struct reached *one = all; one < all + REACHED_MAX; one++) {
+		if (!one->limit || loop_now_ms() >= one->until_ms)
+			continue;
+		if (one->limit == &closed_folder)
+			alarm_add("htaccess", one->name,
+				  "%s: %s %s; run `site set %s htaccess=yes`", one->name, one->file,
+				  closed_folder.text, one->name);
+		else
 			alarm_add("web-limit", one->limit->of_php_node ? NULL : one->name, "%s %s",
 				  one->name, one->limit->text);
+	}
 	alarms_raise(false);
 }
 

@@ -40,90 +40,104 @@ function htaccess.guards(site, password)
 	return owner.guards[1], owner.guards[2]
 end
 
----- Without Apache: the key `htaccess-deny`
+---- Without Apache
 --
--- All sites wait while this runs. So a request reads only a few small files, and their verdicts are kept.
+-- All sites wait while this runs. So a request reads only a few small files, and their rules are kept.
 
-local FILE_BYTES_MAX, READS_MAX, FOLDERS_MAX, FRESH_S = 4096, 8, 2048, 2
-local ALL_NAMES = { ["*"] = true, ["*.*"] = true, [".*"] = true, [".+"] = true, ["."] = true, ["^.*$"] = true, [".*\\..*"] = true }
+local rules = loadfile("/usr/lib/supervisor/access-rules.lua", "t", _ENV)()
+local FILE_BYTES_MAX, READ_BYTES_MIN, FRESH_S = 32768, 4096, 2 -- a request begins no read after FILE_BYTES_MAX
+local REQUEST_COST_MAX, KEPT_COST_MAX = 2048, 16384
+local NONE, UNREADABLE = rules.parse(""), "require readable"
 
--- Whether a section holds for "all" requests, for "some", or for "none" in Apache 2.4.
-local function scope_of(name, argument)
-	if name == "ifmodule" or name == "ifversion" then
-		return argument:find("^[!<]") and "none" or "all"
-	elseif name == "files" or name == "filesmatch" then
-		return ALL_NAMES[argument:gsub("^~ ", ""):gsub("[\"']", "")] and "all" or "some"
-	end
-	return (name == "requireall" or name == "requireany" or name == "limit" and argument:find("get")) and "all" or "some"
-end
-
--- "closed", "open" (it lets all clients have something), or nil.
-local function verdict_of(text)
-	local scopes, denies, has_exception = { "all" }, false, false
-	for line in text:lower():gsub("^\xef\xbb\xbf", ""):gsub("[ \t]+", " "):gmatch("[^\r\n ][^\r\n]*") do
-		local scope, name, argument = scopes[#scopes], line:match("^<(%a+) ?(.*)")
-		if name then
-			local inner = scope_of(name, (argument:gsub(" ?> ?$", "")))
-			scopes[#scopes + 1] = (scope == "all" or inner == "none") and inner or scope
-		elseif line:find("^</") then
-			scopes[math.max(#scopes, 2)] = nil
-		elseif line:find("^deny from all%f[%s\0]") or line:find("^require all denied") or line:find("^order allow, ?deny") then
-			denies = denies or scope == "all"
-		elseif scope ~= "none" and (line:find("^allow from all%f[%s\0]") or line:find("^require all granted")) then
-			return "open"
-		elseif scope ~= "none" and not line:find("^allow from none") then
-			has_exception = has_exception or line:find("^allow ") or line:find("^require ")
-		end
-	end
-	return denies and not has_exception and "closed" or nil
-end
-
-local new, old, count = {}, {}, 0 -- by folder; when the new table is full, it replaces the old one
+local new, old, kept = {}, {}, 0 -- by folder; when the new table is full, it replaces the old one
 
 local function remember(folder, entry)
-	if not new[folder] then
-		if count >= FOLDERS_MAX then
-			new, old, count = {}, new, 0
+	if not new[folder] or new[folder].rules ~= entry.rules then
+		if kept >= KEPT_COST_MAX then
+			new, old, kept = {}, new, 0
 		end
-		count = count + 1 + #folder // 256
+		kept = kept + 4 + #folder // 64 + entry.rules.cost
 	end
 	new[folder] = entry
 end
 
-local ABSENT = { [2] = true, [13] = true, [20] = true, [36] = true } -- ENOENT, EACCES, ENOTDIR, ENAMETOOLONG
+local EACCES = 13
+local ABSENT = { [2] = true, [20] = true, [36] = true } -- ENOENT, ENOTDIR, ENAMETOOLONG
 
--- A verdict, or "unknown".
+-- The text of a file, or nil and errno.
+local function read(path, st)
+	if st.mode ~= "file" or st.size > FILE_BYTES_MAX then
+		return UNREADABLE
+	end
+	local file <close>, _, errno = io.open(path)
+	if not file then
+		return nil, errno
+	end
+	local text, _, why = file:read(FILE_BYTES_MAX)
+	return text or not why and "" or nil, why
+end
+
+-- The rules of a folder. Nil: they cannot be had just now.
 local function look(folder, budget)
 	local entry, path = new[folder] or old[folder] or { seen_s = 0 }, folder .. "/.htaccess"
 	if math.abs(os.time() - entry.seen_s) < FRESH_S then
-		return entry.verdict
+		return entry.rules
 	end
 	local st, _, errno = lfs.symlinkattributes(path)
-	local version = st and st.mode == "file" and st.size <= FILE_BYTES_MAX and st.ino .. " " .. st.change .. " " .. st.size
-	local verdict = version and entry.verdict
+	local version, found, text = st and st.ino .. " " .. st.change .. " " .. st.size, st and entry.rules or NONE, nil
 	-- A second change may have the same time.
-	if version and (version ~= entry.version or math.abs(entry.seen_s - st.change) <= FRESH_S) then
-		budget.reads = budget.reads - 1
-		if budget.reads < 0 then
-			return "unknown"
+	if st and (version ~= entry.version or math.abs(entry.seen_s - st.change) <= FRESH_S) then
+		if budget.bytes >= FILE_BYTES_MAX then
+			return nil
 		end
-		local file <close>, _, why = io.open(path)
-		verdict, errno = file and verdict_of(file:read(FILE_BYTES_MAX) or ""), why
+		text, errno = read(path, st)
+		budget.bytes, found = budget.bytes + math.max(#(text or ""), READ_BYTES_MIN), NONE
 	end
-	if errno and not ABSENT[errno] then
-		return "unknown"
+	if text or errno == EACCES then
+		found = rules.parse(text or UNREADABLE)
+		found = found.cost <= REQUEST_COST_MAX and found or rules.parse(UNREADABLE)
+		found.path = path
+	elseif errno and not ABSENT[errno] then
+		return nil
 	end
-	remember(folder, { seen_s = os.time(), version = version, verdict = verdict })
-	return verdict
+	remember(folder, { seen_s = os.time(), version = version, rules = found })
+	return found
 end
 
--- `folders` lead to a file, and have no links. The last verdict counts. Returns the status of a refusal, or nil.
-function htaccess.refusal(folders)
-	local budget, verdict = { reads = READS_MAX }, nil
-	for i = #folders, 1, -1 do
-		verdict = verdict or look(folders[i], budget)
+-- For the service web-limits, which raises the alarm.
+local function report(file)
+	local site, path = file.path:gsub("/srv/%.at%-[^/]+", "/srv", 1):match("/srv/([^/]+)(.*)$")
+	local note <close> = file.reported_s ~= os.time() and io.open("/run/access-log/." .. site .. ".htaccess", "w")
+	file.reported_s = os.time()
+	return note and note:write(path)
+end
+
+local function facts_of(r, name, password)
+	local attr, header = r.req_attr, r.req_header
+	return { name = name:match("^.*/(.*)$") or "", request_method = attr["request.method"], remote_addr = attr["request.remote-addr"],
+		query_string = attr["request.orig-uri"]:match("%?(.*)") or "", http_user_agent = header["User-Agent"] or "",
+		the_request = attr["request.method"] .. " " .. attr["request.orig-uri"] .. " HTTP/1.1", http_referer = header["Referer"] or "",
+		http_cookie = header["Cookie"] or "", password = password and "yes" or "" }
+end
+
+-- `folders` lead from the document root to the file `name`, and have no links. `rest` is the path info. `password`: the client will be
+-- asked for one. Returns the status of a refusal, or nil.
+function htaccess.refusal(folders, name, rest, password)
+	local budget, files, cost, refuser = { bytes = 0 }, {}, 0, nil
+	for i, folder in ipairs(folders) do
+		files[i] = look(folder, budget)
+		if not files[i] then
+			return 503
+		end
+		cost = cost + files[i].cost
+		refuser = refuser or cost > REQUEST_COST_MAX and files[i]
 	end
-	return verdict == "closed" and 403 or verdict == "unknown" and 503 or nil
+	name = name or lighty.r.req_attr["uri.path"]
+	refuser = refuser or cost > 0 and rules.refuser(files, name .. (rest or ""), facts_of(lighty.r, name, password))
+	if refuser and (refuser.vague or cost > REQUEST_COST_MAX) then
+		report(refuser)
+	end
+	return refuser and 403 or nil
 end
 
 return htaccess
