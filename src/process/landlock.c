@@ -102,6 +102,13 @@ static int allow_paths(int rules, uint64_t handled, const struct cage *cage, uin
 	return 0;
 }
 
+/* Its own /proc has only processes. To find its children and descriptors, it need not read a file. */
+static int allow_listing_processes(int rules, uint64_t handled, const struct cage *cage)
+{
+	return cage->on >> CAGE_PROC_SUBSET & 1 ? allow_path(rules, handled, FILE_LIST, "/proc")
+						: 0;
+}
+
 /* `name` in that directory, wherever it is: a file, or a directory with what is in it. */
 static int allow_reading(int rules, uint64_t handled, const char *directory, const char *name)
 {
@@ -130,6 +137,7 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 	if (rules < 0)
 		return -1;
 	if (allow_paths(rules, handled, cage, index) == 0 &&
+	    allow_listing_processes(rules, handled, cage) == 0 &&
 	    (fd >= 0 ? allow_file(rules, handled, program, fd)
 		     : allow_path(rules, handled, program, path)) == 0 &&
 	    (!config_dir || (allow_reading(rules, handled, config_dir, "cluster.conf") == 0 &&

@@ -41,7 +41,7 @@ DEPENDS = {"disk", "physical_memory", "kernel_memory", "kernel_log", "i386", "x3
 # The control: root with every right, in namespaces of the test's own, where it harms nobody.
 UNCAGED = "capabilities = all\nno-new-privileges = no\nprivate-tmp = yes\nprivate-uts = yes\nprivate-ipc = yes\n"
 # The keys of php-cgi.service that say what it may do.
-NOT_OF_A_CAGE = r"(user|group|seccomp|private|hidden|read-only|writable|protect|proc|paths|tcp|deny|address|namespaces|lock|limit|memory|pids|slice)\b"
+NOT_OF_A_CAGE = r"(user|group|seccomp|private|hidden|links|read-only|writable|protect|proc|paths|tcp|deny|address|namespaces|lock|limit|memory|pids|slice)\b"
 
 
 @pytest.fixture(scope="module", name="program")

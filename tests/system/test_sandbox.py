@@ -119,7 +119,7 @@ def cage_of(name):
     text = shipped(f"{name}@")
     text = without(text, "start", "instances", "prefork", "defer-accept", "slice", "tcp-connect", "tcp-connections", "tcp-redirect", "on-demand",
                    "stop-signal")
-    text = re.sub(r".*(FPM_SOCKETS|fpm.conf.in|MAIL_FUNCTION|links =|binds =|share.htaccess).*\n", "", text).replace("%{share.processes}", "512")
+    text = re.sub(r".*(FPM_SOCKETS|fpm.conf.in|own-hosts.in|MAIL_FUNCTION|links =|binds =|share.htaccess).*\n", "", text).replace("%{share.processes}", "512")
     text = re.sub(r"%\{share.no-htaccess\}| %\{share.(shell|no-shell|old-top|localhost)\}\S*", "", text)
     for variable, value in {"%i": "a.example", "%{share.user}": "1001", "%{share.seccomp}": "@php", " %{share.programs}": ""}.items():
         assert variable in text
@@ -414,8 +414,9 @@ def test_a_hostile_program_in_their_place(hostile, name):
     """The shipped definition, with another program: it sees no key, gains nothing, and dies of the first forbidden call."""
     text = without(cage_of(name), "start", "listen", "template", "live-template", "requires", "wants", "instances", "restart", "kind", "environment", "hidden",
                    "healthy-after", "ready", "check")
-    assert re.search(r"^hidden = (/srv )?/etc/supervisor /run/supervisor /root$", cage_of(name), re.M)
+    assert re.search(r"^hidden = (/srv /etc/names/sites )?/etc/supervisor /run/supervisor /root$", cage_of(name), re.M)
     s = Site({}, "log look exec user link trace")
+    text = text.replace("paths-read = ", "paths-read = /proc ")  # for its own status
     text += f"hidden = /etc/supervisor /run/supervisor /root {s.config}\nkind = oneshot\nrestart = never\n"
     tries = (f"status:NoNewPrivs status:CapBnd status:Uid see:/run/supervisor/secret see:{s.config}/node.conf "
              "read:/etc/shadow see:/root/.profile make:/run/mine owner:/ make:/tmp/mine")

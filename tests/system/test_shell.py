@@ -69,6 +69,22 @@ def test_a_shell_reaches_no_neighbour_and_runs_no_program_of_its_own(site):
         assert ssh(site, command).returncode not in (0, 255), command
 
 
+def test_no_file_lists_the_neighbours(site):
+    """/proc/self/mountinfo and the names of the SSH users did."""
+    for path in ("/proc/self/mountinfo", "/proc/self/net/unix", "/proc/self/net/tcp", "/run/ssh-users/passwd"):
+        assert "Permission denied" in ssh(site, f"cat {path}").stderr
+        assert site.sftp("ann", f"get {path} /dev/null\n").returncode != 0
+    assert site.sftp("ann", "get /var/lib/extrausers/passwd /mnt/passwd\n").returncode == 0
+    assert site.in_network("cat", "/mnt/passwd").stdout == "b.example:*:1002:1002::/:/usr/sbin/nologin\n"
+    found = ssh(site, "find /srv /run /sys /var /etc /dev /proc/[0-9]*/{fd,net} -name '*a.example*' -o -name index.php; cat /etc/passwd")
+    assert "root:" in found.stdout and "a.example" not in found.stdout
+
+
+def test_a_shell_has_its_own_descriptors(site):
+    done = ssh(site, "cat <(echo one); echo two | cat /dev/stdin; ls /proc/self/fd | head -1; df . >/dev/null && echo three")
+    assert done.stdout == "one\ntwo\n0\nthree\n"
+
+
 def test_nothing_outlives_a_session(site):
     ssh(site, "exec 3>lock; flock 3; setsid -f nohup sleep 9999 >/dev/null 2>&1; sleep 0.3; kill 0")
     assert (top(site) / "lock").exists() and subprocess.run(["flock", "-n", top(site) / "lock", "true"]).returncode == 0

@@ -34,8 +34,7 @@ $ways = [
 	'opcache' => fn() => isset(opcache_get_status()['scripts'][$config]),
 	'APCu' => fn() => function_exists('apcu_fetch') && apcu_fetch('config'),
 	'settings in /run' => fn() => file_get_contents("/run/release-$site.php") || file_get_contents("/run/mail-$site.php"),
-	'arguments' => fn() => file_get_contents("/proc/{$_GET['pid']}/cmdline"),
-	'environment' => fn() => file_get_contents("/proc/{$_GET['pid']}/environ"),
+	'process' => fn() => scandir("/proc/{$_GET['pid']}"),
 	'descriptors' => fn() => readlink("/proc/{$_GET['pid']}/fd/0"),
 	'files through /proc' => fn() => file_get_contents("/proc/{$_GET['pid']}/root/tmp/upload"),
 ];
