@@ -85,6 +85,18 @@ def test_what_was_due_is_run_once_by_one_node():
         assert len(s.done()) == 3
 
 
+@pytest.mark.skipif(SANITIZED, reason="about the cage; once is enough")
+def test_the_lock_is_lost_with_its_name():
+    """After `mv .cron`, its holder went on, and another node locked a new file: each task ran twice, for ever."""
+    with Tasks("cron = * * * * * php wait.php\n") as s:
+        s.in_network("tee", f"/{SHARE}/wait.php", input="<?php touch('started'); sleep(9999);")
+        s.put_back(120)
+        s.ctl("start", "cron@b.example")
+        wait_for("the task", lambda: s.in_network("test", "-e", f"/{SHARE}/started").returncode == 0)
+        s.in_network("mv", f"/{SHARE}/.cron", f"/{SHARE}/old")
+        wait_for("a new lock", lambda: s.in_network("test", "-s", f"/{SHARE}/.cron").returncode == 0)
+
+
 HOSTILE = """<?php
 $socket = stream_socket_client('udg://@RUN@/notify');
 fwrite($socket, "ALARM=forged: by a task\\nSTOPPING=1");
