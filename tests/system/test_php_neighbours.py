@@ -3,6 +3,7 @@
 Limits of memory need the kernel of the images: tests/vm/test_3_php_neighbours.py.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -11,7 +12,7 @@ import sys
 
 import pytest
 
-from supervised import SANITIZED, TOP, wait_for
+from supervised import BINARY, SANITIZED, TOP, wait_for
 from test_health import cgroup_of
 from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, pytestmark, shipped  # noqa: F401
 
@@ -80,6 +81,49 @@ def test_a_script_behind_a_link_that_leaves_the_site_is_not_run_or_shown(node, n
     assert "pid" in ask(node, neighbour, "own.php?keep")
     for script in ("page.php", "text.php", "folder/private.php", "key.php", "../b.example/private.php"):
         assert ask(node, neighbour, script) in ("No input file specified.\n", "Access denied.\n"), script
+
+
+def test_the_processes_of_the_site_that_uses_most_memory_are_killed_first(tmp_path):
+    """The kernel killed the one large worker of a small site, and spared the fifty of the site that had filled the node.
+
+    The cgroups are files here, and the processes are real.
+    """
+    with contextlib.ExitStack() as stack:
+        def start(*command):
+            process = stack.enter_context(subprocess.Popen(command))
+            stack.callback(process.kill)
+            return process.pid
+
+        def use(site, mib, cached_mib):
+            (tmp_path / site / "memory.stat").write_text(f"anon 1\ninactive_file {cached_mib << 20}\nactive_file 0\n")
+            (tmp_path / site / "memory.current").write_text(f"{mib << 20}\n")
+        scores = []
+        for service, score in (("slice=a/php", 500), ("slice=a/apache", 400), ("slice=b/php", 500), ("system/log", 500)):
+            pid = start("sleep", "infinity")
+            (tmp_path / service).mkdir(parents=True)
+            (tmp_path / service / "cgroup.procs").write_text(f"{pid}\n")
+            scores.append(pathlib.Path(f"/proc/{pid}/oom_score_adj"))
+            scores[-1].write_text(str(score))
+        for site, mib, cached_mib in (("slice=a", 300, 0), ("slice=b", 900, 800), ("system", 2000, 0)):
+            use(site, mib, cached_mib)
+        start(BINARY, "worker", "oom-order", tmp_path)
+        wait_for("a is first", lambda: [int(file.read_text()) for file in scores] == [900, 800, 500, 500])
+        use("slice=b", 900, 100)
+        wait_for("b is first", lambda: [int(file.read_text()) for file in scores] == [500, 400, 900, 500])
+
+
+@product_only
+def test_oom_order_may_change_a_sites_score_in_its_sandbox(node):
+    """At its start it lowers what an earlier process has raised."""
+    pid = node.outside(node.status("php-cgi@a.example")["pid"])
+    if "slice=" not in (cgroup_of(pid) or ""):
+        pytest.skip("no cgroups here")
+    score = pathlib.Path(f"/proc/{pid}/oom_score_adj")
+    if pathlib.Path(cgroup_of(pid), "memory.current").exists():
+        pytest.skip("it may be the largest site")
+    subprocess.run(["setpriv", "--bounding-set=-sys_resource", "tee", score], input=b"900", check=True)
+    assert node.ctl("restart", "oom-order").returncode == 0
+    wait_for("its own score", lambda: score.read_text() == "500\n")
 
 
 @product_only

@@ -92,6 +92,21 @@ def test_the_default_limits_of_two_sites_fit_the_node(cluster, measured):
     assert needed <= room
 
 
+def test_the_kernel_would_kill_in_the_site_that_uses_most(cluster):
+    def score(site):
+        return int(cluster.read("php1", f"/proc/{cluster.service('php1', f'php-cgi@{site}')['pid']}/oom_score_adj"))
+    for large, small in (SHARES, SHARES[::-1]):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            pool.submit(cluster.fcgi, "php1", "greedy.php", large, do="memory", mib=25, s=15)
+            wait_for(f"{large} is first", lambda large=large, small=small: (score(large), score(small)) == (900, 500))
+
+
+def test_a_site_resolves_its_own_name_and_knows_no_other(cluster):
+    cluster.send("data1", "a.example", {"hosts.php": b"<?php echo gethostbyname('a.example'), file_get_contents('/etc/hosts');"})
+    page = wait_for("the page", lambda: (answer := cluster.get("/hosts.php"))[0] == 200 and answer[1])
+    assert page[0].isdigit() and "b.example" not in page
+
+
 def test_temporary_files_fill_only_its_own_tmp(cluster):
     limit = int(cluster.read("php1", SLICE.format("a.example", "memory.max")))
     assert 0 < cluster.fcgi("php1", "greedy.php", do="tmp") << 20 <= limit // 4

@@ -92,6 +92,7 @@ static const struct variable variables[] = {
 
 static const struct worker workers[] = {
 	{"old-logs", old_logs_worker},
+	{"oom-order", oom_order_worker},
 	{"site-limits", site_limits_worker},
 	{0},
 };

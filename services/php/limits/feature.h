@@ -21,6 +21,7 @@ static inline struct limits_site *limits_site(const struct cluster_share *site)
 }
 
 int old_logs_worker(int argc, char **argv);
+int oom_order_worker(int argc, char **argv);
 int site_limits_worker(int argc, char **argv);
 
 #endif
