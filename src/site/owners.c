@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "src/site/budget.h"
 #include "src/site/served.h"
 #include "src/site/site.h"
 
@@ -10,7 +11,7 @@
 
 static uid_t site_user(uid_t uid)
 {
-	return uid == SHARE_USER_DEFAULT || uid >= FIRST_USER ? uid : 0;
+	return uid == SHARE_USER_DEFAULT || (uid >= FIRST_USER && !budget_is_user(uid)) ? uid : 0;
 }
 
 int owners_read(int site_fd, struct owners *owners)

@@ -1,6 +1,8 @@
 #include "src/site/served.h"
 
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -32,4 +34,12 @@ size_t served_read(int fd, const char *name, char *text, size_t bytes)
 	if (file >= 0)
 		close(file);
 	return n < 0 ? 0 : (size_t)n;
+}
+
+int served_set_aside(int fd, const char *name, const struct stat *found)
+{
+	char aside[NAME_MAX + 1];
+
+	snprintf(aside, sizeof(aside), "%s.moved-%llu", name, (unsigned long long)found->st_ino);
+	return renameat(fd, name, fd, aside);
 }

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/site/site.h"
 #include "src/site/tree_copy.h"
 
 #define STAGING_OFFSET 100000 /* above all sites' users */
@@ -25,7 +26,7 @@ static int hand_over(void *everywhere, int directory_fd, const char *name, int d
 		return errno == ENOENT ? 0 : -1;
 	if (fstat(fd, &st) < 0)
 		return tree_close(fd, -1);
-	const bool staged = st.st_uid > STAGING_OFFSET && st.st_uid < 2 * STAGING_OFFSET;
+	const bool staged = st.st_uid > STAGING_OFFSET && st.st_uid <= staging_user(SITE_USER_MAX);
 	int result = 0;
 	if (S_ISDIR(st.st_mode) && depth < TREE_DEPTH_MAX && (staged || *(bool *)everywhere))
 		result = tree_walk(fd, depth + 1, everywhere, hand_over);

@@ -43,7 +43,7 @@ def test_files_refusals_and_hits_are_logged_and_wake_nothing(node):
     assert node.ask("/", User_Agent="later").getheader("X-Page-Cache") == "hit"
     wait_for("the lines", lambda: log_of(node, "a").count("\n") == 2 and "later" in log_of(node, "b"))
     assert 0 < before == starts(node)
-    assert {path.stat().st_uid for path in node.path("a.example").glob(".logs/*")} == {node.users["a.example"]}
+    assert {path.stat().st_uid for path in node.path("a.example").glob(".logs/*")} == {70000 + node.users["a.example"]}
 
 
 def test_lines_wait_for_a_takeover_and_old_logs_are_deleted(node):
@@ -85,6 +85,7 @@ def test_a_site_cannot_lead_its_log_elsewhere(node):
         node.path("e.example", name).chmod(0o666)
     for name in "cdeb":
         node.ask("/name.txt?last", f"{name}.example")
-    wait_for("the errors", lambda: all(f"{name}.example: write" in node.supervised.ctl("log", "access-log-store").stdout for name in "cde"))
+    wait_for("the error", lambda: "c.example: write" in node.supervised.ctl("log", "access-log-store").stdout)
+    wait_for("new files", lambda: all(any(node.path(f"{name}.example").glob(".logs/*.moved-*")) for name in "de"))
     wait_for("the neighbour's line", lambda: "?last" in log_of(node, "b"))
     assert not list(target.iterdir())

@@ -205,7 +205,7 @@ def test_a_dump_of_each_night_is_kept_for_a_week(databases):
     folder = databases.shares / "a.example/.database"
     made, = folder.iterdir()
     assert made.name.endswith(".sql.gz") and gzip.decompress(made.read_bytes())
-    assert (os.stat(made).st_uid, os.stat(made).st_mode & 0o777) == (1001, 0o600)
+    assert (os.stat(made).st_uid, os.stat(made).st_mode & 0o777) == (71001, 0o640)
     days = [time.strftime("%Y-%m-%d.sql.gz", time.gmtime(time.time() - 3 * 3600 - day * 86400)) for day in range(12)]
     tender = databases.processes.pop()
     tender.terminate()

@@ -8,6 +8,7 @@ import re
 import shutil
 import socket
 import subprocess
+import time
 
 import pytest
 
@@ -372,6 +373,25 @@ def test_a_site_without_room_keeps_its_dumps_and_gets_an_alarm(empty, tmp_path):
             assert empty.run("sh", "-c", f"ls {folder}/2*").stdout == f"{folder}/2020-01-01.sql.gz\n"
             empty.run("mount", "-o", "remount,size=8m", str(folder))
             wait_for("its end", lambda: alarm() == "")
+    finally:
+        empty.run("umount", str(folder))
+
+
+def test_dumps_have_a_budget_and_an_owners_copies_expire(empty, tmp_path):
+    """A week of dumps filled the site's quota. The copy before a load stayed until the next load."""
+    folder = empty.shares / A / ".database"
+    user = 70000 + folder.parent.stat().st_uid
+    days = [time.strftime("%F.sql.gz", time.gmtime(time.time() - 3 * 3600 - day * 86400)) for day in range(4)]
+    copies = [f"{A}.2020-01-0{day}T000000Z.7.sql.gz" for day in (1, 2, 3)]
+    script = f"mount -t tmpfs -o size=100m none {folder}; cd {folder}; mkdir {days[0]} new.sql.gz .before-load; "
+    script += "".join(f"head -c 7M /dev/zero >{days[day]}; chown {user} {days[day]}; touch -d '{day} days ago' {days[day]}; " for day in (1, 2, 3))
+    script += f"cd .before-load; touch {copies[2]}; touch -d '8 days ago' mine {copies[0]} {copies[1]} {copies[1]}.unfinished"
+    assert empty.run("sh", "-ec", script).returncode == 0
+    try:
+        with night(empty, tmp_path) as (log, _):
+            wait_for("the dump", lambda: f"{A}: dumped" in log())
+        assert empty.run("sh", "-c", f"cd {folder}; stat -c '%n %u' 2*.gz").stdout == "".join(f"{days[day]} {user}\n" for day in (2, 1, 0))
+        assert empty.run("ls", f"{folder}/.before-load").stdout.split() == [copies[1], f"{copies[1]}.unfinished", copies[2], "mine"]
     finally:
         empty.run("umount", str(folder))
 

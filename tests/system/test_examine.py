@@ -122,7 +122,8 @@ def test_a_site_cannot_stop_the_operators_access_log(h: Operated) -> None:
     is_logged(h, A, "third")
     assert [requests(h, A).count(word) for word in ("first", "wipe.php", "second")] == [1, 1, 1]
     assert requests(h, A, "--grep 'SEC.ND'").count("\n") == 1 and requests(h, A, "--since 2999-01-01") == ""
-    (h.data / A / ".logs").unlink(missing_ok=True)
+    with contextlib.suppress(OSError):  # or site-folders has set it aside
+        (h.data / A / ".logs").unlink()
 
 
 def test_a_flood_ends_the_days_log_and_displaces_nothing(h: Operated) -> None:

@@ -150,20 +150,19 @@ def test_a_seed_in_a_site_is_not_reached_through_its_link(nodes):
     assert "read its seed" in said and os.listdir(nodes.data / SHARE) == [".sessions"], said
 
 
-def test_a_site_whose_sessions_cannot_be_made_stops_no_file_server(nodes):
-    """It has removed them, and has used up the disk's inodes. The file servers require share-dirs."""
+def test_a_site_that_cannot_be_made_stops_no_file_server(nodes):
+    """Another one has used up the disk's inodes. The file servers require share-dirs."""
     subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=50", "none", nodes.data], check=True)
     try:
         nodes.configure({SHARE: f"user = {USER}"})
         assert nodes.run("data1", "share-dirs")[0] == 0
         sessions = nodes.data / SHARE / ".sessions"
         assert (sessions.stat().st_uid, sessions.stat().st_mode & 0o7777) == (USER, 0o700)
-        sessions.rmdir()
         for number in range(os.statvfs(nodes.data).f_ffree):
             (nodes.data / SHARE / str(number)).touch()
         nodes.configure({SHARE: f"user = {USER}", "new.example": "user = 1002"})
         code, said = nodes.run("data1", "share-dirs")
-        assert code == 0 and "make .sessions: No space left" in said and "make share new.example: No space left" in said, said
+        assert code == 0 and "make share new.example: No space left" in said, said
     finally:
         subprocess.run(["umount", nodes.data], check=True)
 
@@ -220,6 +219,15 @@ def test_a_removed_sites_files_leave_its_user_and_come_back_with_its_section(nod
     nodes.configure({"new.example": "user = 1007"})
     with keeping_owners(nodes):
         wait_for("its files leave the second user too", lambda: owners(old) == {65000})
+
+
+def test_logs_and_dumps_stay_out_of_the_quota_when_the_user_changes(nodes):
+    folder = make_site(nodes.data, SHARE, USER)
+    (folder / "log").touch()
+    os.chown(folder / "log", 70000 + USER, USER)
+    nodes.configure({SHARE: "user = 40007"})
+    assert nodes.run("data1", "share-owner", SHARE, 40007)[0] == 0
+    assert owners(folder) == {40007, 180007} and (folder / "log").stat().st_gid == 40007
 
 
 def test_behind_nginx_one_worker_changes_the_owner_of_a_site_that_never_rests(nodes):

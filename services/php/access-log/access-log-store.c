@@ -22,6 +22,7 @@
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
+#include "src/site/budget.h"
 #include "src/site/quarantine.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
@@ -93,28 +94,41 @@ static struct file_name log_of_day(time_t when)
 static int delete_if_old(void *seen, int folder, const char *name, int depth)
 {
 	(void)depth;
-	if (fnmatch("access-2*-*-*.log", name, 0) == 0 &&
+	if (fnmatch("access-2*-*-*.log*", name, 0) == 0 &&
 	    strcmp(name, log_of_day(time(NULL) - ARCHIVE_DAYS * DAY_S).text) < 0)
 		unlinkat(folder, name, 0);
 	return ++*(unsigned *)seen == NAMES_MAX;
 }
 
 /* EAGAIN: nfsd recalls the delegation of a client that has read the file. */
-static int open_today(int folder)
+static int open_log(int folder, const char *name, uid_t user)
 {
+	struct stat st;
+
+	if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !budget_has(&st, user))
+		served_set_aside(folder, name, &st);
 	for (int tries = 1;; tries++) {
-		const int fd =
-			openat(folder, log_of_day(time(NULL)).text,
-			       O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0644);
+		const int fd = openat(folder, name,
+				      O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK,
+				      BUDGET_MODE);
 		if (fd >= 0 || errno != EAGAIN || tries == RECALL_TRIES)
 			return fd;
 		poll(NULL, 0, RECALL_MS);
 	}
 }
 
-/* The owner's copy. The process ends afterwards, as the site's user. False with errno. */
+static bool is_named(void *wanted, const char *name)
+{
+	return strcmp(name, wanted) == 0;
+}
+
+/*
+ * The owner's copy. The process ends afterwards. It changes its user so that the folder and the file
+ * have their owners from the start. False with errno; EFBIG: today's log alone fills the budget.
+ */
 static bool append(int root, const struct cluster_share *site, const char *lines, size_t bytes)
 {
+	struct file_name today = log_of_day(time(NULL));
 	struct stat st;
 
 	if (setgroups(0, NULL) < 0 || setgid(site->user) < 0 || setuid(site->user) < 0)
@@ -123,14 +137,20 @@ static bool append(int root, const struct cluster_share *site, const char *lines
 	if (top < 0 || (mkdirat(top, LOGS, 0750) < 0 && errno != EEXIST))
 		return false;
 	const int folder = tree_open(top, LOGS);
-	if (folder < 0)
+	if (folder < 0 || setuid(budget_user(site->user)) < 0)
 		return false;
-	tree_walk(folder, 0, &(unsigned){0}, delete_if_old); /* first: the quota may be full */
-	const int fd = open_today(folder);
+	tree_walk(folder, 0, &(unsigned){0}, delete_if_old);
+	const uint64_t most = budget_of(folder) - bytes;
+	if (budget_trim(folder, site->user, most, is_named, today.text) > most) {
+		errno = EFBIG;
+		return false;
+	}
+	const int fd = open_log(folder, today.text, site->user);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return false;
-	errno = S_ISREG(st.st_mode) ? EDQUOT : EINVAL; /* a short write sets none */
-	return S_ISREG(st.st_mode) && write(fd, lines, bytes) == (ssize_t)bytes && fsync(fd) == 0;
+	const bool ours = budget_has(&st, site->user);
+	errno = ours ? ENOSPC : EINVAL; /* a short write sets none */
+	return ours && write(fd, lines, bytes) == (ssize_t)bytes && fsync(fd) == 0;
 }
 
 /* A site can make the owner's copy fail. That must not hold up the operator's. */
@@ -143,7 +163,7 @@ static bool store(int root, const struct cluster_share *site, const char *lines,
 		log_warn("%s: write into " ARCHIVE, site->name);
 	if (!site->suspended && !quarantine_has(site->name)) {
 		stored = append(root, site, lines, bytes);
-		if (!stored)
+		if (!stored && errno != EFBIG)
 			log_warn("%s: write into " LOGS, site->name);
 	}
 	return (archive >= 0 && fsync(archive) == 0) || stored;

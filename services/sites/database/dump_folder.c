@@ -3,22 +3,27 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/sites/database/copy.h"
 #include "services/sites/database/dump.h"
 #include "services/sites/database/dump_filter.h"
 #include "services/sites/database/extra.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
+#include "src/site/budget.h"
 #include "src/site/served.h"
 
 #define DUMPS_KEPT 7
 #define NIGHT_S	   ((time_t)3 * 3600) /* a day's dump is due from three o'clock on (UTC) */
 #define DAY_S	   ((time_t)86400)
-#define DAY_LENGTH 10 /* of YYYY-MM-DD */
+#define DAY_LENGTH 10	/* of YYYY-MM-DD */
+#define COPIES_MAX 1000 /* that are looked at in a night */
 #define DRAFT	   "new" DUMP_SUFFIX
 
 /* The file of the last night. */
@@ -104,7 +109,15 @@ static void remove_old(int folder, const char *suffix, time_t now)
 		closedir(dir);
 }
 
-/* The file is the site's before its first byte, so it counts against the site's quota. */
+/* Neither unlink(2) nor rename(2) removes a directory. */
+static void clear_name(int folder, const char *name)
+{
+	struct stat st;
+
+	if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode))
+		served_set_aside(folder, name, &st);
+}
+
 static int add(int folder, uid_t user, const struct database *database, const char *extra,
 	       time_t now)
 {
@@ -113,10 +126,13 @@ static int add(int folder, uid_t user, const struct database *database, const ch
 	name_of(now, name);
 	if (extra)
 		snprintf(name + DAY_LENGTH, sizeof(name) - DAY_LENGTH, ".%s" DUMP_SUFFIX, extra);
+	clear_name(folder, name);
+	clear_name(folder, DRAFT);
 	unlinkat(folder, DRAFT, 0);
 	const int fd =
 		openat(folder, DRAFT, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	bool good = fd >= 0 && fchown(fd, user, user) == 0;
+	bool good =
+		fd >= 0 && fchown(fd, budget_user(user), user) == 0 && fchmod(fd, BUDGET_MODE) == 0;
 	if (!good)
 		log_warn("create " DUMP_FOLDER "/" DRAFT);
 	good = good && dump_write(database, DUMP_NIGHTLY_MARK ";\n", fd) == 0;
@@ -133,18 +149,71 @@ static int add(int folder, uid_t user, const struct database *database, const ch
 	return good ? 0 : -1;
 }
 
+/* The databases whose newest dump has not been seen yet. */
+struct unseen {
+	bool main;
+	struct extra_list *extra; /* by `exists` */
+};
+
+static bool is_first(bool *unseen)
+{
+	const bool first = *unseen;
+
+	*unseen = false;
+	return first;
+}
+
+static bool is_newest(void *context, const char *name)
+{
+	struct unseen *unseen = context;
+	char suffix[NAME_MAX];
+
+	for (size_t i = 0; i < unseen->extra->count; i++) {
+		snprintf(suffix, sizeof(suffix), ".%s" DUMP_SUFFIX, unseen->extra->all[i].name);
+		if (is_dump(name, suffix))
+			return is_first(&unseen->extra->all[i].exists);
+	}
+	return is_dump(name, DUMP_SUFFIX) && is_first(&unseen->main);
+}
+
 /* The main database comes last, because its file means that the night is done. */
 static int add_all(int folder, uid_t user, const struct database *own, time_t now)
 {
 	static struct extra_list list;
-	int result = extra_ask(&list, own);
+	const bool listed = extra_ask(&list, own) == 0;
+	int result = listed ? 0 : -1;
 
 	for (const struct extra_database *one = list.all; one < list.all + list.count; one++) {
 		const struct database database = {.name = one->in_server, .socket = own->socket};
 		if (one->exists && add(folder, user, &database, one->name, now) < 0)
 			result = -1;
 	}
-	return add(folder, user, own, NULL, now) < 0 ? -1 : result;
+	if (add(folder, user, own, NULL, now) < 0)
+		result = -1;
+	if (listed)
+		budget_trim(folder, user, budget_of(folder), is_newest,
+			    &(struct unseen){true, &list});
+	return result;
+}
+
+struct expiry {
+	time_t until;
+	unsigned names;
+};
+
+/* An owner's copies (copy.h). The next load would remove them, but there may be none. */
+static int expire_copy(void *context, int copies, const char *name, int depth)
+{
+	struct expiry *expiry = context;
+	char pin[NAME_MAX + sizeof(COPY_PIN)];
+	struct stat st;
+
+	(void)depth;
+	snprintf(pin, sizeof(pin), "%s" COPY_PIN, name);
+	if (fnmatch("*.2*-*-*T*Z.*.gz", name, 0) == 0 && !tree_has(copies, pin) &&
+	    fstatat(copies, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_mtime <= expiry->until)
+		unlinkat(copies, name, 0);
+	return ++expiry->names == COPIES_MAX;
 }
 
 int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
@@ -159,6 +228,8 @@ int dump_folder_add(const char *data, const char *site, const char *database, co
 	if (folder < 0) {
 		log_warn("open %s/%s/" DUMP_FOLDER, data, site);
 	} else {
+		tree_walk_below(folder, COPY_FOLDER, 0,
+				&(struct expiry){.until = now - COPY_KEPT_S}, expire_copy);
 		result = add_all(folder, owner.st_uid,
 				 &(struct database){.name = database, .socket = socket}, now);
 		close(folder);

@@ -14,8 +14,10 @@ bool dump_folder_is_due(const char *data, const char *site, time_t now);
 /* The seconds until the next night's dumps are due. */
 time_t dump_folder_until_night(time_t now);
 
-/* Writes those dumps as files of the site's user, then removes the old ones. -1 with a message
- * printed: the older dumps are all still there. */
+/*
+ * Writes those dumps, then removes those that are old or beyond the budget (src/site/budget.h). The
+ * newest one of each database stays. -1 with a message printed.
+ */
 int dump_folder_add(const char *data, const char *site, const char *database, const char *socket,
 		    time_t now);
 

@@ -18,8 +18,6 @@
 #include "src/site/served.h"
 #include "src/worker/worker.h"
 
-#define NAME_FILE    "name" /* beside the dumps */
-#define NAME_DRAFT   "name.new"
 #define SHARES	     "/data"
 #define ENVIRONMENTS "/run/database-names"
 #define EXTRA_NAMES                                                                \

@@ -15,6 +15,9 @@
 #include "services/sites/database/credentials.h"
 #include "services/sites/database/name_set.h"
 
+#define NAME_FILE  "name" /* beside the dumps */
+#define NAME_DRAFT "name.new"
+
 /* A query for name_set_ask(). */
 #define NAME_USERS "SELECT User FROM mysql.global_priv WHERE Host = '%' AND User <> ''"
 

@@ -21,9 +21,13 @@ static const struct verb verbs[] = {
 };
 
 static const struct worker workers[] = {
-	{"old-sessions", old_sessions_worker}, {"share-dirs", share_dirs_worker},
-	{"share-files", share_files_worker},   {"share-owner", share_owner_worker},
-	{"share-owners", share_owners_worker}, {0},
+	{"old-sessions", old_sessions_worker},
+	{"share-dirs", share_dirs_worker},
+	{"share-files", share_files_worker},
+	{"share-owner", share_owner_worker},
+	{"share-owners", share_owners_worker},
+	{"site-folders", site_folders_worker},
+	{0},
 };
 
 const struct feature share_files_feature = {

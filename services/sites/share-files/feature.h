@@ -21,5 +21,6 @@ int share_files_worker(int argc, char **argv);
 int share_owner_worker(int argc, char **argv);
 int cmd_fill(int argc, char **argv);
 int share_owners_worker(int argc, char **argv);
+int site_folders_worker(int argc, char **argv);
 
 #endif

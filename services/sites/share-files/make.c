@@ -13,9 +13,7 @@
 #include "services/sites/share-files/share-files.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
-#include "src/site/served.h"
 
-#define LOCK_MS	  2000 /* other sites wait meanwhile */
 #define FEW_SITES 32
 #define TURN_S	  10 /* by the wall clock: if the clocks differ, the work is only slower */
 
@@ -28,50 +26,16 @@ void make_wait_turn(const struct worker_context *context, size_t left)
 		sleep((unsigned)(TURN_S - now % TURN_S));
 }
 
-/*
- * Where PHP keeps the site's sessions (php-cgi@), if the site has removed it. The directory gets its owner out of the site's
- * reach: inside, the site could swap it for something of root's before the chown.
- */
-static int make_sessions(int root_fd, const struct cluster_share *share,
-			 const struct tree_owner *owner)
-{
-	char path[NAME_BYTES + sizeof("/" SESSIONS)];
-
-	snprintf(path, sizeof(path), "%s/" SESSIONS, share->name);
-	if (tree_has(root_fd, path))
-		return 0;
-	const int fd = seed_lock_soon(root_fd, share->name, LOCK_MS);
-	if (fd < 0)
-		return -1;
-	int result = 0;
-	if ((mkdirat(fd, SESSIONS, 0700) < 0 && errno != EEXIST) ||
-	    fchownat(fd, SESSIONS, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    renameat(fd, SESSIONS, root_fd, path) < 0)
-		result = -1;
-	const int saved = errno;
-	unlinkat(fd, SESSIONS, AT_REMOVEDIR);
-	seed_unlock(root_fd, fd, share->name);
-	errno = saved;
-	return result;
-}
-
 int make_share(int root_fd, const struct cluster_share *share, gid_t group)
 {
-	struct tree_owner owner = {share->user, group};
 	struct stat st;
 
-	if (fstatat(root_fd, share->name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
-		/* Perhaps not that of the cluster file yet: share-owner@ sees to that. */
-		if (st.st_uid != 0)
-			owner.uid = st.st_uid;
-	} else if (errno != ENOENT || seed_make_share(root_fd, share, &owner) < 0) {
+	if (fstatat(root_fd, share->name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		return 0;
+	if (errno != ENOENT ||
+	    seed_make_share(root_fd, share, &(struct tree_owner){share->user, group}) < 0)
 		return -1;
-	} else {
-		log_info("made share %s", share->name);
-	}
-	/* A site can cause this failure, and the file servers of all sites wait for share-dirs. */
-	if (make_sessions(root_fd, share, &owner) < 0)
-		log_warn("%s: make " SESSIONS, share->name);
+	log_info("made share %s", share->name);
 	return 0;
 }
 

@@ -97,7 +97,6 @@ static int make_directory(int root_fd, int filling_fd, const struct cluster_shar
 {
 	if ((files_site(share)->seed && note_due(root_fd, filling_fd, share->name) < 0) ||
 	    (mkdirat(filling_fd, "new", 0700) < 0 && errno != EEXIST) ||
-	    /* Now: a long copy of the seed may take the lock as soon as the site exists. */
 	    (mkdirat(filling_fd, "new/" SESSIONS, 0700) < 0 && errno != EEXIST) ||
 	    fchownat(filling_fd, "new/" SESSIONS, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) <
 		    0 ||

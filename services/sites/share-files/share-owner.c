@@ -22,6 +22,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/tree.h"
+#include "src/site/budget.h"
 #include "src/site/owners.h"
 #include "src/site/served.h"
 #include "src/site/serving.h"
@@ -56,9 +57,10 @@ static int change_one(struct change *change, int directory_fd, const char *name)
 	struct stat st = {0};
 	bool good = fd >= 0 && fstat(fd, &st) == 0;
 
-	if (good && st.st_uid == change->from) {
+	if (good && (st.st_uid == change->from || budget_has(&st, change->from))) {
+		const uid_t user = st.st_uid == change->from ? change->to : budget_user(change->to);
 		const gid_t group = st.st_gid == change->from ? change->to : (gid_t)-1;
-		good = fchownat(fd, "", change->to, group, AT_EMPTY_PATH) == 0;
+		good = fchownat(fd, "", user, group, AT_EMPTY_PATH) == 0;
 		if (good && ++change->done % STATUS_FILES == 0)
 			say_progress(change);
 	}
