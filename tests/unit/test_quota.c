@@ -90,6 +90,26 @@ static void one_alarm_names_all_sites(void **state)
 			    "see `supervisor log share-owner@a.example`");
 }
 
+static void a_stopped_site_is_named(void **state)
+{
+	(void)state;
+	add_alarms(&(struct cluster_share){.name = "a.example"},
+		   &(struct site){.stopped = true, .crowds_out = true});
+	alarms_raise(false);
+	assert_string_equal(alarms_summary(),
+			    "quota: a.example cannot write: the disk is low, and the site has "
+			    "grown most. Delete files, or enlarge the disk");
+}
+
+static void moved_logs_lower_the_limit_but_never_remove_it(void **state)
+{
+	(void)state;
+	assert_int_equal(without_moved(5 * GIB, GIB), 4 * GIB);
+	assert_int_equal(without_moved(GIB, 5 * GIB), KIB);
+	assert_int_equal(without_moved(0, GIB), 0);
+	assert_int_equal(moved_bytes(&(struct site){.moved_bytes = {GIB, 0}}), 0);
+}
+
 static void what_the_service_writes_the_command_reads(void **state)
 {
 	const struct usage wanted = {1, 5 * GIB, 3, 4};
@@ -121,6 +141,8 @@ int main(void)
 		cmocka_unit_test(an_alarm_ends_well_below_its_threshold),
 		cmocka_unit_test(a_site_that_can_take_the_rest_of_the_disk_is_named),
 		cmocka_unit_test(one_alarm_names_all_sites),
+		cmocka_unit_test(a_stopped_site_is_named),
+		cmocka_unit_test(moved_logs_lower_the_limit_but_never_remove_it),
 		cmocka_unit_test(what_the_service_writes_the_command_reads),
 	};
 

@@ -8,6 +8,7 @@ import tarfile
 import pytest
 
 from nodes import CommandFailed, own_machines, wait_for
+from scripted import Scripted
 
 MIB = 1 << 20
 SHOP = "\n[share shop.example]\naddress = nfs-a\nuser = {}\nquota = 10M\n"
@@ -34,6 +35,37 @@ def machines():
         for node in ("data1", "data2"):
             wait_for("the quotas", lambda node=node: usage(cluster, "shop.example", node) >= 0)
         yield cluster
+
+
+def test_the_site_that_fills_the_disk_stops_alone_and_returns(tmp_path):
+    """All sites failed to write. It needs one small VM. b.example has moved a MiB of logs out of their folder."""
+    vm = Scripted(tmp_path)
+    told = vm.run(vm.format(tmp_path / "disk", "norefcount"), """
+        mkdir -p /data/a.example /data/b.example/.logs /run/quota; chown 1001 /data/a.example; chown -R 1002 /data/b.example
+        for log in .logs/access-2026-01-01.log moved.log; do
+            dd if=/dev/zero of=/data/b.example/$log bs=1M count=1 conv=fsync; chown 71002:1002 /data/b.example/$log
+        done
+        for address in nfs-a nfs-b; do
+            /init lock /run/cluster/serving@$address &
+            until [ -s /run/cluster/serving@$address ]; do sleep 1; done
+        done
+        ln -s vda /dev/drbd0; /supervisor worker quota 2>/quota.log &
+        kib() { echo $(($(/init as $1 stat -f -c "%$3 * %S / 1024" /srv/$2))); }
+        write() { /init as $1 dd if=/dev/zero of=/srv/$2 bs=64k count=$3 conv=fsync && echo written; }
+        disk=$(kib 0 a.example b)
+        until [ $(kib 1002 b.example b) = 3072 ]; do sleep 1; done
+        write 1001 a.example/most $((($(kib 0 a.example a) - disk * 15 / 100) / 64))
+        until [ $(kib 1001 a.example b) -lt $disk ] && [ $(kib 1001 a.example a) -lt $(kib 0 a.example a) ]; do sleep 1; done
+        say greedy write 1001 a.example/rest 9999
+        until grep -q 'a.example: stopped' /quota.log; do sleep 1; done
+        say neighbour write 1002 b.example/page 32
+        say beyond write 1002 b.example/more 32
+        /init as 1001 rm /srv/a.example/most /srv/a.example/rest
+        until [ $(kib 1001 a.example b) = $disk ]; do sleep 1; done
+        say again write 1001 a.example/most 320
+        say log cat /quota.log""", site_keys="quota = 4M\n")
+    assert [name for name in ("greedy", "neighbour", "beyond", "again") if "written" in told[name]] == ["neighbour", "again"]
+    assert "quota exceeded" in told["greedy"] and "b.example: stopped" not in told["log"]
 
 
 def backup():

@@ -31,7 +31,6 @@
 #include <unistd.h>
 
 #include "services/nfs/changes/changes.h"
-#include "services/storage/quota/feature.h"
 #include "services/nfs/share/feature.h"
 #include "services/nfs/share/forget.h"
 #include "services/nfs/share/moved.h"
@@ -182,8 +181,8 @@ static int mount_share(const struct worker_context *context, const struct cluste
 	/* A forced unmount does not reach the mounts below the root, so their calls must time out. */
 	const bool is_root = share->name[0] == '\0';
 	const bool stays = is_sticky(context, share);
-	/* PHP ignores the result of close(2), so write(2) itself must report the quota. */
-	const bool waits = strcmp(context->self->role, "php") == 0 && quota_site(share)->bytes > 0;
+	/* PHP ignores the result of close(2), so write(2) itself must report a lack of room. */
+	const bool waits = strcmp(context->self->role, "php") == 0;
 	bool cached = strcmp(context->self->role, "web") != 0 && cache_is_active();
 	if (strcmp(context->self->role, "web") == 0)
 		flags |= MS_RDONLY | MS_NOSYMFOLLOW;

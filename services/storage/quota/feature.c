@@ -1,10 +1,7 @@
 #include "services/storage/quota/feature.h"
 
-#include <string.h>
-
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
-#include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
 #include "src/clusterfile/site_keys.h"
 
@@ -28,18 +25,6 @@ static void check_quotas(struct parser *parser)
 	shares_need_own_user(parser, "quota", has_quota);
 }
 
-/* A php node mounts a site with a quota with another option: services/nfs/share/share.c. */
-static bool read_write_wait(struct expansion *e)
-{
-	return !e->self || strcmp(e->self->role, "php") != 0 || quota_site(e->site)->bytes == 0 ||
-	       variable_add(e, "SHARE_WRITE=wait");
-}
-
-static const struct variable variables[] = {
-	{"share.write-wait", OF_SITE, FORM_LIST, .read = read_write_wait},
-	{0},
-};
-
 static const struct verb verbs[] = {
 	{"quota", cmd_quota, "", "show each site's disk usage and quota", .role = VERB_READ,
 	 .node = "data", .service = "quota-watch"},
@@ -55,7 +40,6 @@ static const struct worker workers[] = {
 const struct feature quota_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(struct quota_site)},
 	.resolve = check_quotas,
-	.variables = variables,
 	.verbs = verbs,
 	.workers = workers,
 };

@@ -1,6 +1,9 @@
 /*
- * Worker `@quota`: holds each site to the `quota` of its share in cluster.conf, and raises an alarm for a site that is near it, or that fills the disk. Either data node does, since the limits lie on the filesystem that both have
- * mounted; each tells the other every 10 s what was written by it.
+ * Worker `@quota`: holds each site to its `quota`, and to its part of a disk that runs low
+ * (shortage.h). It raises an alarm for a site that is near a limit.
+ *
+ * The limits are stored on the filesystem, and the data nodes exchange the usage every 10 s. Both
+ * set a site's quota once. Only a node that serves the site adjusts the limits afterwards.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -12,11 +15,14 @@
 
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/quota/feature.h"
+#include "services/storage/quota/shortage.h"
 #include "services/storage/quota/table.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
+#include "src/site/budget.h"
 #include "src/site/owners.h"
+#include "src/site/quarantine.h"
 #include "src/site/serving.h"
 #include "src/site/staging.h"
 #include "src/site/carry.h"
@@ -34,20 +40,22 @@
 #define OLD_OWNER_LOOKS 3 /* a change of user that takes longer is an alarm */
 #define UNSEEN		3 /* resting sites in each look: the kernel writes to the disk for each */
 #define AWAKE_LOOKS	6 /* and so a site that is awake is read once in so many */
+#define KIB		UINT64_C(1024)
+#define NO_LIMIT	(UINT64_C(1) << 60) /* for a user who may get one later: see set_limit() */
 #define DATA		"/data"
 
 enum fill { FILL_WELL, FILL_NEAR, FILL_FULL };
 
 struct site {
-	struct usage usage;
+	struct usage usage; /* of its user, with the limits that the kernel has */
 	bool known, limited;
 	enum fill fill;
-	bool crowds_out;
+	bool crowds_out, stopped;
 	unsigned old_owner_looks;
-};
-
-struct disk {
-	uint64_t free_bytes, all_bytes; /* both 0: not known */
+	struct baseline baseline;
+	/* Logs and dumps that it has moved out of their folders, at the last two readings. */
+	uint64_t moved_bytes[2];
+	uint64_t budget_limit; /* of its budget user */
 };
 
 static const char *const words[] = {"", "nearly full", "full"};
@@ -85,6 +93,9 @@ static void set_limit(const struct cluster_share *share)
 	else if (quota_site(share)->bytes > 0 &&
 		 limits_set(DRBD_DEVICE, staging_user(share->user), &wanted) < 0)
 		log_warn("%s: limit its staging user", share->name);
+	else if (limits_set(DRBD_DEVICE, budget_user(share->user),
+			    &(struct usage){.bytes_limit = NO_LIMIT}) < 0)
+		log_warn("%s: limit its budget user", share->name);
 	else if (found.bytes_limit != wanted.bytes_limit)
 		log_info("%s: may fill %llu MiB", share->name,
 			 (unsigned long long)(wanted.bytes_limit >> 20));
@@ -109,15 +120,90 @@ static bool crowds_out(const struct usage *usage, const struct disk *disk)
 }
 
 /* Only the node that serves the site looks: on the other one it would cost locks of the cluster. */
-static bool has_old_owner(const struct cluster_share *share)
+static int open_served(const struct cluster_share *share)
 {
 	char path[sizeof(DATA "/") + sizeof(share->name)];
-	struct owners owners;
 
 	snprintf(path, sizeof(path), DATA "/%s", share->name);
-	const int fd = serving_is(share->address->name, NULL) ? tree_open(AT_FDCWD, path) : -1;
+	return serving_is(share->address->name, NULL) ? tree_open(AT_FDCWD, path) : -1;
+}
+
+static bool has_old_owner(const struct cluster_share *share)
+{
+	struct owners owners;
+	const int fd = open_served(share);
+
 	return fd >= 0 && tree_close(fd, owners_read(fd, &owners)) == 0 &&
 	       owners_pending(&owners, share->user);
+}
+
+/* Rule 4 of src/site/budget.h. Sites that share a user also share its budget user. */
+static void measure_moved(const struct cluster *cluster, const struct cluster_share *share,
+			  struct site *site)
+{
+	const int fd = site_has_own_user(cluster, share) && !quarantine_has(share->name)
+			       ? open_served(share)
+			       : -1;
+	struct usage all;
+
+	site->moved_bytes[1] = site->moved_bytes[0];
+	site->moved_bytes[0] = 0;
+	if (fd < 0)
+		return;
+	if (limits_read(DRBD_DEVICE, budget_user(share->user), &all) == 0) {
+		const uint64_t in_folders = budget_measure(fd, share->user);
+		site->moved_bytes[0] = all.bytes - MIN(all.bytes, in_folders);
+		site->budget_limit = all.bytes_limit;
+	}
+	close(fd);
+}
+
+/* One reading may still count a dump that the other node has deleted. */
+static uint64_t moved_bytes(const struct site *site)
+{
+	return MIN(site->moved_bytes[0], site->moved_bytes[1]);
+}
+
+/* All that counts against the site's quota, and that quota. */
+static struct usage charged(const struct cluster_share *share, const struct site *site)
+{
+	const uint64_t quota = quota_site(share)->bytes;
+
+	return (struct usage){site->usage.bytes + moved_bytes(site), quota, site->usage.files,
+			      limits_files(quota)};
+}
+
+/* What the kernel allows the site's own user. Its unit is a KiB, and 0 is no limit. */
+static uint64_t without_moved(uint64_t limit, uint64_t moved)
+{
+	return limit == 0 ? 0 : MAX((limit - MIN(limit, moved)) / KIB, 1) * KIB;
+}
+
+/* A site that rests cannot grow, so its limit is only raised. */
+static void adjust_limits(const struct cluster_share *share, struct site *site,
+			  struct shortage shortage, bool awake)
+{
+	struct usage wanted = shortage_limit(shortage, charged(share, site), &site->baseline);
+	/* Else a site could collect dumps without end. */
+	const uint64_t budget_limit =
+		wanted.bytes_limit > 0 && moved_bytes(site) > wanted.bytes_limit ? KIB : NO_LIMIT;
+	const uint64_t now = site->usage.bytes_limit;
+
+	if (site->budget_limit != 0 && site->budget_limit != budget_limit &&
+	    limits_set(DRBD_DEVICE, budget_user(share->user),
+		       &(struct usage){.bytes_limit = budget_limit}) == 0)
+		site->budget_limit = budget_limit;
+	wanted.bytes_limit = without_moved(wanted.bytes_limit, moved_bytes(site));
+	const bool raises = now > 0 && (wanted.bytes_limit == 0 || wanted.bytes_limit > now);
+	if ((wanted.bytes_limit == now && wanted.files_limit == site->usage.files_limit) ||
+	    (!awake && !raises))
+		return;
+	if (limits_set(DRBD_DEVICE, share->user, &wanted) < 0) {
+		log_warn("%s: limit user %u", share->name, share->user);
+		return;
+	}
+	site->usage.bytes_limit = wanted.bytes_limit;
+	site->usage.files_limit = wanted.files_limit;
 }
 
 /* The text has no usage in it: each change of an alarm is logged. */
@@ -126,7 +212,12 @@ static void add_alarms(const struct cluster_share *share, const struct site *sit
 	if (site->fill != FILL_WELL)
 		alarm_add(site->fill == FILL_FULL ? "quota/full" : "quota/nearly-full", share->name,
 			  "%s is %s", share->name, words[site->fill]);
-	else if (site->crowds_out)
+	if (site->stopped)
+		alarm_add("quota/stopped", share->name,
+			  "%s cannot write: the disk is low, and the site has grown most. Delete "
+			  "files, or enlarge the disk",
+			  share->name);
+	else if (site->fill == FILL_WELL && site->crowds_out)
 		alarm_add("quota/none", share->name,
 			  "%s (user %u) is filling the disk, and no quota stops it", share->name,
 			  share->user);
@@ -191,33 +282,71 @@ static struct disk read_disk(void)
 			     (uint64_t)space.f_blocks * space.f_frsize};
 }
 
+/* One look at all sites. */
+struct round {
+	const struct cluster *cluster;
+	size_t number;
+	struct disk disk;
+	struct shortage shortage;
+	bool shortage_changed;
+};
+
+static void hold(const struct round *round, size_t i, struct site *site, bool awake)
+{
+	const struct cluster_share *share = &round->cluster->share[i];
+	const bool its_turn = !site->limited || (round->number + i) % AWAKE_LOOKS == 0;
+	const bool was_stopped = site->stopped;
+
+	if (awake && (its_turn || !site_can_rest(share) || round->shortage_changed))
+		visit(share, site);
+	if (awake && (its_turn || site->moved_bytes[0] != site->moved_bytes[1]))
+		measure_moved(round->cluster, share, site);
+	site->stopped = false;
+	if (!site->known || !site->limited)
+		return;
+	const struct usage usage = charged(share, site);
+	shortage_note(round->shortage, &usage, &site->baseline);
+	if (!share->nearest && !serving_is(share->address->name, NULL))
+		return;
+	adjust_limits(share, site, round->shortage, awake);
+	site->stopped = shortage_stops(round->shortage, &usage, &site->baseline);
+	if (site->stopped && !was_stopped)
+		log_warnx("%s: stopped: it has grown by %llu MiB, and %llu MiB are free",
+			  share->name,
+			  (unsigned long long)(usage.bytes -
+					       MIN(usage.bytes, site->baseline.bytes)) >>
+				  20,
+			  (unsigned long long)round->disk.free_bytes >> 20);
+}
+
 static void look(const struct cluster *cluster, struct site *site, struct visits *visits)
 {
-	static size_t looks;
+	static struct round round;
+	const struct shortage before = round.shortage;
 	FILE *table = fopen(TABLE_FILE ".new", "we");
-	const struct disk disk = read_disk();
 	char status[256] = "";
 	FILE *metrics = metrics_begin();
 
-	looks++;
+	round = (struct round){cluster, round.number + 1, .disk = read_disk()};
+	round.shortage = shortage_judge(before, &round.disk);
+	round.shortage_changed = round.shortage.growth_bytes != before.growth_bytes;
 	visits_plan(visits, cluster, UNSEEN);
-	metrics_put("disk_free_bytes", disk.free_bytes);
-	metrics_put("disk_size_bytes", disk.all_bytes);
-	fprintf(metrics, "# _free %lu\n", disk.free_bytes >> 20); /* MiB, for the status page */
+	metrics_put("disk_free_bytes", round.disk.free_bytes);
+	metrics_put("disk_size_bytes", round.disk.all_bytes);
+	/* MiB, for the status page */
+	fprintf(metrics, "# _free %lu\n", round.disk.free_bytes >> 20);
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *share = &cluster->share[i];
-		if (visits->due[i] &&
-		    (!site_can_rest(share) || !site[i].limited || (looks + i) % AWAKE_LOOKS == 0))
-			visit(share, &site[i]);
+		hold(&round, i, &site[i], visits->due[i]);
 		if (!site[i].known)
 			continue;
-		const struct usage usage = site[i].usage;
+		const struct usage usage = charged(share, &site[i]);
 		if (table)
 			table_put(table, share->name, &usage);
 		metrics_put_site("disk_bytes", share->name, usage.bytes);
 		metrics_put_site("quota_bytes", share->name, usage.bytes_limit);
 		fprintf(metrics, "# %s %lu\n", share->name, usage.bytes >> 20);
-		update(share, &site[i], &usage, &disk);
+		update(share, &site[i], &usage, &round.disk);
 		const size_t used = strlen(status);
 		if (site[i].fill != FILL_WELL)
 			snprintf(status + used, sizeof(status) - used, "%s%s: %s", used ? ", " : "",
