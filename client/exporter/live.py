@@ -67,7 +67,8 @@ class Site:
         return Facts(self.host, self.name, access, kind.removeprefix("kind: ")), pem.encode()
 
     @contextlib.contextmanager
-    def _output(self, words: list[str], stdin: IO[bytes] | None = None, harmless: re.Pattern[str] | None = None) -> Iterator[IO[bytes]]:
+    def _output(self, words: list[str], stdin: IO[bytes] | None = None, harmless: re.Pattern[str] | None = None,
+                left_out: list[str] | None = None) -> Iterator[IO[bytes]]:
         """Of a command that must succeed, or have only harmless complaints."""
         node = routing.choose(self.transport, Command(words))
         with tempfile.TemporaryFile() as messages:
@@ -87,6 +88,8 @@ class Site:
             raise ClientError("\n".join([f"{' '.join(words[:3])} has failed:", *(complaints[-10:] or [damage])]).replace("supervisor: ", ""))
         for line in (line for line in lines if line in complaints or TORN.search(line)):
             say(f"{self.host}: {line.removeprefix('supervisor: ')}")
+        if left_out is not None:
+            left_out += [line.removeprefix("supervisor: ") for line in lines if line.endswith("is not in the dump")]
 
     def listing(self, top: str = "") -> dict[str, str]:
         """Each path, after its folder, with a text that changes with its file. That of a folder begins with d."""
@@ -115,7 +118,18 @@ class Site:
                     missing.remove(entry.path)
                     yield entry
 
-    def dump(self, name: str) -> Iterator[bytes]:
-        """Of one moment. It empties the database that loads it."""
-        with self._output(["database", "dump", f"{self.name}/{name}" if name else self.name, "--replace"]) as output:
+    def _database(self, name: str) -> str:
+        return f"{self.name}/{name}" if name else self.name
+
+    def dump(self, name: str, left_out: list[str] | None = None) -> Iterator[bytes]:
+        """Of one moment. It empties the database that loads it. What it lacks is added to `left_out`."""
+        with self._output(["database", "dump", self._database(name), "--replace"], left_out=left_out) as output:
             yield from iter(lambda: output.read(BLOCK_BYTES), b"")
+
+    def checksums(self, names: list[str]) -> set[str]:
+        """A line "CHECKSUM COLUMN" for each column of these databases."""
+        found: set[str] = set()
+        for name in names:
+            with self._output(["database", "checksum", self._database(name)]) as output:
+                found |= {line.decode("utf-8", "replace").removeprefix("-- Checksum ").rstrip("\n") + f" of {name}" * bool(name) for line in output}
+        return found

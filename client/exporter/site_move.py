@@ -2,7 +2,7 @@
 
 1. The target gets the site, suspended, and its files. The source serves meanwhile.
 2. The source pauses it. Each php node confirms that it has stopped the site and flushed its writes.
-3. The target gets the changed files and the databases. The source is read again, and must be unchanged.
+3. The target gets the changed files and the databases. The source's files must be unchanged, and both must have the same checksums.
 4. The source gives it up, and forwards its requests from then on. The target starts it.
 
 The cluster files hold the state: services/operation/move/feature.h has the rules. This machine keeps only a record in the source's folder
@@ -12,16 +12,14 @@ The cluster files hold the state: services/operation/move/feature.h has the rule
 import contextlib
 import dataclasses
 import fcntl
-import hashlib
 import ipaddress
 import json
 import os
-import re
 import secrets
 import tarfile
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import IO
 
 import importer.exported
@@ -45,7 +43,7 @@ FLUSH_S = 300
 PROBE_S = 120  # the target's web nodes may not have its new settings yet
 PASSES, FEW_PATHS = 3, 50
 FAILURES = (ClientError, tarfile.ReadError, OSError)
-DUMP_TIME = re.compile(rb"\n-- Dump completed on [-\d :]+\n\Z")
+NAMED_COLUMNS = 10
 
 
 @dataclasses.dataclass
@@ -95,14 +93,16 @@ def web_addresses(site: Site) -> list[str]:
     return [node.address for node in clusters.described(site.summary, site.transport.cluster.folder).nodes if node.role == "web"]
 
 
-def digesting(blocks: Iterable[bytes], digest: "hashlib._Hash") -> Iterator[bytes]:
-    """Without the time of the dump."""
-    tail = b""
-    for block in blocks:
-        digest.update((tail := tail + block)[:-100])
-        tail = tail[-100:]
-        yield block
-    digest.update(DUMP_TIME.sub(b"", tail))
+def require_verb(transport: Transport, nodes: list[Node], verb: str, usage: str = "") -> None:
+    """Of those that are up."""
+    for future, node in for_each(nodes, lambda node: transport.capture(node, ["help", verb])).items():
+        with contextlib.suppress(Unreachable):
+            if (done := future.result()).returncode != 0 or usage not in done.stdout:
+                raise ClientError(f"{node.name} of {transport.cluster.name} has an older release: run `cluster upgrade` first")
+
+
+def differing_columns(checksums: set[str], others: set[str]) -> list[str]:
+    return sorted({line.partition(" ")[2] for line in checksums ^ others})
 
 
 class Move:
@@ -131,10 +131,9 @@ class Move:
         site = self.source
         if is_arriving(site) or key_of(site, "moved-to"):
             raise ClientError(f"{site.transport.cluster.name} has only a suspended copy: the site has left it, or has not arrived yet")
-        for future, node in for_each(site.transport.cluster.vms, lambda node: site.transport.capture(node, ["help", "handover"])).items():
-            with contextlib.suppress(Unreachable):
-                if future.result().returncode != 0:
-                    raise ClientError(f"{node.name} has an older release: run `cluster upgrade` first")
+        require_verb(site.transport, site.transport.cluster.vms, "handover")
+        for transport in (site.transport, self.target) if site.has_database else ():
+            require_verb(transport, [node for node in transport.cluster.vms if node.role == "data"], "database", "checksum")
         for node in self.nodes("php"):
             site.transport.connect(node)
         trial = cluster_file.without(site.section, ["moved-from"]) + f"moved-from = {self.token} 192.0.2.1\n"
@@ -252,31 +251,31 @@ class Move:
             if (done := future.result()).returncode != 0:
                 raise ClientError(f"{node.name}: {done.stderr.strip().removeprefix('supervisor: ')}")
 
-    def copy_databases(self, names: list[str]) -> tuple[dict[str, bytes], list[str]]:
-        """Returns the digests of the dumps, and what was left out. A view may need a later database, so one that has lost a view is loaded again."""
-        digests, left_out = {}, dict.fromkeys(names, [""])
-        for name in (name for name in names * 2 if left_out[name]):
-            digest = hashlib.sha256()
-            left_out[name] = importer.exported.load(self.target, self.source.name, name, digesting(self.source.dump(name), digest), trial=False)
-            digests[name] = digest.digest()
-        return digests, [line for lines in left_out.values() for line in lines]
-
-    def digest_of(self, name: str) -> bytes:
-        for _ in digesting(self.source.dump(name), digest := hashlib.sha256()):
-            pass
-        return digest.digest()
+    def copy_databases(self, names: list[str]) -> list[str]:
+        """Returns what was left out. A view may need a later database, so one that has lost a view is loaded again."""
+        not_loaded, not_dumped = dict.fromkeys(names, [""]), list[str]()
+        for name in (name for name in names * 2 if not_loaded[name]):
+            not_loaded[name] = importer.exported.load(self.target, self.source.name, name, self.source.dump(name, not_dumped), trial=False)
+        return [*dict.fromkeys(not_dumped), *(line for lines in not_loaded.values() for line in lines)]
 
     def copy_rest(self, files: mirror.Mirror) -> None:
-        """A data node may still be sending a message, or killing a database session."""
+        """A data node may still be sending a message, or killing a database session. So a difference is final only if it comes again."""
+        names, earlier = databases_of(self.source.keys, files.access[0]), None
         for _ in range(PASSES):
             self.step("copying the changed files")
             stamps, _ = files.run_pass(is_live=False)
             self.step("copying the databases")
-            digests, left_out = self.copy_databases(databases_of(self.source.keys, files.access[0]))
-            self.accept_losses(files.left_out + left_out)
+            left_out = files.left_out + self.copy_databases(names)
+            self.accept_losses(left_out)
             self.step("verifying")
-            if all(self.digest_of(name) == digest for name, digest in digests.items()) and mirror.listing(self.source) == stamps:
+            loaded, checksums = Site(self.target, self.source.name).checksums(names), self.source.checksums(names)
+            columns = differing_columns(checksums, loaded)
+            if mirror.listing(self.source) == stamps and (not columns or checksums == earlier):
+                lines = [f"the exact values of the column {column}" for column in columns[:NAMED_COLUMNS]]
+                lines += [f"those of {len(columns) - NAMED_COLUMNS} more columns"] * (len(columns) > NAMED_COLUMNS)
+                self.accept_losses(left_out + lines)
                 return
+            earlier = checksums
         raise ClientError("its files or databases keep changing during the pause")
 
     def check_both(self) -> Site:

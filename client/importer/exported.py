@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Collection, Iterable, Iterator
 
+import importer.dump
 import importer.files
 import importer.move
 import importer.tar
@@ -13,7 +14,7 @@ from connection import routing
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import say
-from connection.transport import Transport
+from connection.transport import Transport, printable
 from importer.account import SQL_NAME, Account, checked, host_name, size_of
 from importer.section import LATER, Keys, Summary
 from importer.tar import Entry
@@ -29,6 +30,7 @@ REPEATED = (*LATER, "front-controllers", "redirect", "header", "closed", "no-php
 OF_OWNER = (*REPEATED, "root", "rewrite", "cache", "https", "hsts", "balance", "page-cache", "php-version", "php-extensions", "htaccess", "shell",
             "old-path", "database", "databases", "database-names", "database-charset", "block", "block-agent", "block-query")
 REWRITTEN_BYTES = 8 << 20
+CHECKSUM, CHECKSUMS_MAX = b"-- Checksum ", 100000  # a comment for each column of a dump
 
 Access = dict[str, str]  # of `database access`; empty without a database
 
@@ -82,6 +84,13 @@ def load(transport: Transport, site: str, name: str, blocks: Iterable[bytes], tr
         words = ["database", "load", f"{site}/{name}" if name else site, *["--force"] * (not trial)]
         done = importer.move.run(transport, *words, stdin=file, seconds=importer.move.LOAD_S + file.tell() // importer.move.LOAD_BYTES_PER_S)
     return [line.removeprefix("supervisor: ") for line in done.stderr.splitlines() if " is left out: " in line]
+
+
+def noting_checksums(blocks: Iterable[bytes], checksums: list[str]) -> Iterator[bytes]:
+    for line in importer.dump.lines_of(blocks):
+        if line.startswith(CHECKSUM) and len(checksums) < CHECKSUMS_MAX:
+            checksums.append(line[:1000].decode("utf-8", "replace").rstrip())
+        yield line
 
 
 def put_certificate(transport: Transport, site: str, pem: bytes, kind: str) -> None:
@@ -223,13 +232,28 @@ class Arrival(importer.move.Move):
         assert isinstance(self.job.source, Export)
         return self.job.source
 
+    def compare(self, name: str, checksums: list[str]) -> None:
+        """Nodes before 1.13.0 have no checksums."""
+        try:
+            loaded = set(importer.move.run(self.transport, "database", "checksum", f"{self.job.site}/{name}".rstrip("/"),
+                                           seconds=importer.move.LOAD_S).stdout.split("\n"))
+        except ClientError as error:
+            if "found checksum, expected" not in str(error):
+                raise
+            return
+        for line in (line for line in checksums if line not in loaded):
+            say(printable(f"{self.account.name}: the column {line.split(' ', 3)[-1]} of {dump_of(name)} differs from its checksum after the load"))
+
     def load_databases(self) -> None:
         """A view may need a later database, so one that has lost a view is loaded again."""
         names = [name for name in self.account.databases if name not in self.progress.loaded]
         for is_last in (False, True):
             for name, blocks in self.export.dumps(names):
                 say(f"{self.account.name}: loading {dump_of(name)}")
-                left_out = load(self.transport, self.job.site, name, blocks, self.progress.was_open)
+                checksums: list[str] = []
+                left_out = load(self.transport, self.job.site, name, noting_checksums(blocks, checksums), self.progress.was_open)
+                if checksums and not self.progress.was_open:
+                    self.compare(name, checksums)
                 if is_last or not left_out:
                     for line in left_out:
                         self.progress.lost.append(line)

@@ -186,6 +186,18 @@ def test_old_backups_are_pruned_by_the_rule(h):
     assert [row["time"] for row in h.backups(B)] == ["2020-01-03T12:00:00Z", *recent]
 
 
+def test_backups_with_other_databases_expire_when_later_ones_fill_the_rules(h):
+    """restic prunes each set of tags by itself, so they stayed for ever."""
+    for day, tags in (("01", ""), ("02", ",database,extra:gone"), ("03", ",database,extra:gone")):
+        h.restic("backup", "--host=testing", f"--tag=site:{A}{tags}", f"--time=2020-01-{day} 12:00:00", h.directory / "passwd", site=A)
+    days = len({row["time"][:10] for row in h.backups(A)})
+    for keep, kept in ((days - 1, ["2020-01-02", "2020-01-03"]), (1, [])):
+        h.change("(?m)^backup-keep = .*", f"backup-keep = {keep} daily")
+        h.run("backup", "prove", A)
+        assert [row["time"][:10] for row in h.backups(A) if row["time"] < "2021"] == kept
+    h.change("1 daily", "9 yearly")
+
+
 def test_an_append_only_repository_works_and_keeps_its_history(h):
     with peers.running(peers.rest_server(h.directory / "rest", f"{OUTSIDE}:8001", "--append-only")):
         h.change("(?s)backup-keep = . yearly(.*):8000", r"backup-keep = 1 daily\1:8001")

@@ -72,6 +72,7 @@ def test_old_backups_and_todays_sites_and_keys_come_back_but_not_a_purged_custom
         h.restic("rewrite", "--retry-lock=5m", "--forget", "--new-time=2020-01-01 00:00:00", "c500fff4", "7d9e1b71", "d1fc1e21", "4fadd37e")
         h.restic("forget", "--retry-lock=5m", "a7e1b4fb", "9f29f037")
         h.put(A, {"index.php": "<?php echo 'today';"})
+        h.change("^", "backup-keep = 1 daily\n")
         h.run("backup", "now", A)
         h.run("backup", "prove", A)
         assert REPOSITORY not in {row["repository"] for row in h.backups(A)}, "they are older than backup-keep"

@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from random_tables import UNREPEATABLE
 from supervised import BINARY, wait_for
 from test_database import SITES, SOCKET, Databases, password, pytestmark  # noqa: F401
 from unpacked import mount
@@ -194,12 +195,16 @@ ODD = {
     "history": ["CREATE TABLE t (a INT) WITH SYSTEM VERSIONING", "INSERT INTO t VALUES (1)", "UPDATE t SET a = 2",
                 "SELECT a, row_start, row_end FROM t FOR SYSTEM_TIME ALL ORDER BY a"],
     "history by transaction": ["CREATE TABLE t (a INT, s BIGINT UNSIGNED AS ROW START, e BIGINT UNSIGNED AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) "
-                               "WITH SYSTEM VERSIONING", "INSERT INTO t (a) VALUES (1)", "SELECT a FROM t"],
+                               "WITH SYSTEM VERSIONING", "INSERT INTO t (a) VALUES (1)", "UPDATE t SET a = 2", "SELECT a FROM t"],
     "floats": ["SET NAMES utf8mb4", "CREATE TABLE `t`` FROM ä` (`a``, ö` FLOAT UNIQUE, b FLOAT(20, 4), c TEXT) WITH SYSTEM VERSIONING",
                "INSERT INTO `t`` FROM ä` VALUES (16777215, 0, 'x'), (16777214, 0, ''), (3.4028234e38, 0, ''), (-1.4e-45, 0, ''), (NULL, 0, '')",
                "INSERT INTO `t`` FROM ä` SELECT RAND(1) * POW(10, seq % 70) / 1e35, RAND(2) * POW(10, seq % 9), seq FROM seq_1_to_2000",
                "CREATE TABLE u (c FLOAT ZEROFILL INVISIBLE, n INT)", "INSERT INTO u (c) VALUES (52.520008)",
                "SET NAMES utf8mb4 @@@ SELECT MD5(GROUP_CONCAT(`a``, ö` + 0e0, b + 0e0, t.c, u.c + 0e0 ORDER BY 1)) FROM `t`` FROM ä` t, u"],
+    "members with one text": ["CREATE TABLE t (a ENUM('', 'b') UNIQUE)", "INSERT IGNORE INTO t VALUES (''), ('no member')", "SELECT a + 0 FROM t"],
+    "only a virtual column": ["CREATE TABLE t (a INT AS (1))", "INSERT INTO t VALUES (), ()", "SELECT a FROM t"],
+    "empty shape": ["CREATE TABLE t SELECT 1 AS a", "ALTER TABLE t ADD p POINT NOT NULL", "INSERT INTO t VALUES (2, POINT(1, 2))",
+                    "SELECT HEX(p) FROM t"],
     "unchecked row": ["CREATE TABLE t (a JSON)", "SET check_constraint_checks = 0", "INSERT INTO t VALUES ('{')", "SELECT a FROM t"],
     "sequence": ["CREATE SEQUENCE s NOCACHE", "CREATE TABLE a (n INT DEFAULT NEXTVAL(s))", "INSERT INTO a VALUES ()", "SELECT * FROM a, s"],
     "views": ["CREATE FUNCTION f() RETURNS INT RETURN 7", "CREATE VIEW w AS SELECT f() AS n", "CREATE VIEW v AS SELECT n FROM w", "SELECT n FROM v"],
@@ -227,7 +232,16 @@ def test_the_copy_of_an_odd_database_loads(empty, case, request):
         code, _, said = load(empty, *words)
         assert code == 0, said
     assert as_page(empty, ODD[case][-1]) == before and empty.ask(A, "SELECT * FROM z") == "7"
-    assert ("history of system-versioned" in said) == (case == "history by transaction")
+    assert ("the history of the table a_example.t" in said) == (case == "history by transaction")
+
+
+@pytest.mark.parametrize("case", ["package", "sequence", "views", "comment in a trigger", "backslash in a trigger", "quote in a trigger"])
+def test_a_nightly_dump_of_an_earlier_release_loads(empty, case):
+    """mariadb-dump wrote it."""
+    before = as_page(empty, *ODD[case])
+    dump = empty.run("mariadb-dump", *ROOT[1:], "--routines", "--events", NAMES[A]).stdout
+    as_root(empty, f"DROP DATABASE {NAMES[A]}; CREATE DATABASE {NAMES[A]}")
+    assert load(empty, f"DO 'nightly dump';\n{dump}", "--force") == (0, "", "") and as_page(empty, ODD[case][-1]) == before
 
 
 def test_a_trigger_that_the_server_refuses_is_named_and_costs_nothing_else(empty, tmp_path):
@@ -287,12 +301,32 @@ def test_a_killed_load_loses_nothing_and_leaves_nothing(empty, tmp_path, step):
     assert empty.ask(A, "SELECT a FROM t") == "1" and not scratch(empty)
 
 
-def test_a_failed_load_is_not_undone_with_a_copy_that_does_not_load(empty):
+def test_a_partly_loaded_database_is_an_alarm(empty, tmp_path, request):
+    """Only the next load said so."""
+    (link := empty.shares / ".before-load").symlink_to(empty.where / ".before-load")
+    request.addfinalizer(link.unlink)
+    (tmp_path / "sql").write_text("DO SLEEP(600)")
+    with subprocess.Popen([*inside(empty), BINARY, "database", "load", A, tmp_path / "sql", "--force"], env=empty.environment) as command, \
+            contextlib.ExitStack() as stack:
+        stack.callback(command.kill)
+        sleeper = wait_for("the load", lambda: as_root(empty, "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' "
+                                                              "AND INFO = 'DO SLEEP(600)'"))
+        with night(empty, tmp_path) as (log, alarm):
+            wait_for("a look", lambda: f"{B}: dumped" in log())
+            running = alarm()
+            command.kill()
+            empty.as_root(f"KILL {sleeper}")
+            wait_for("the alarm", lambda: f"the database of {A} is partly loaded" in alarm())
+            assert not running and load(empty, "DO 1", "--force")[0] == 0
+            wait_for("its end", lambda: not alarm())
+
+
+def test_a_failed_load_is_not_undone_with_a_copy_that_fails_its_trial(empty):
     """The undo would begin by dropping all tables."""
-    as_page(empty, "CREATE TABLE t (a ENUM('', 'b') UNIQUE)", "INSERT IGNORE INTO t VALUES (''), ('no member')", "CREATE TABLE z SELECT 7")
+    as_page(empty, UNREPEATABLE, "CREATE TABLE z SELECT 7")
     code, _, said = load(empty, "DO 1;\nNONSENSE", "--force")
     assert code == 1 and "the statements before line 2 have run" in said and empty.way_back
-    assert empty.ask(A, "SELECT COUNT(*) FROM t, z") == "2"
+    assert empty.ask(A, "SELECT COUNT(*) FROM visits, z") == "1"
 
 
 def test_a_dump_runs_no_command_of_the_client(empty, tmp_path):

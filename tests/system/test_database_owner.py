@@ -172,11 +172,16 @@ def test_a_scratch_database_that_its_owner_has_locked_counts_for_the_size_of_the
     h.run("rm", f"{h.where}/place/files/{NAME}/large")
 
 
-def test_rounded_floats_are_named_and_replace_no_exact_ones(h):
-    h.ask(SITE, "CREATE TABLE places (lat FLOAT, stars FLOAT); INSERT INTO places VALUES (52.520008, 4.1); CREATE VIEW v AS SELECT * FROM places")
-    assert re.findall(r"FLOAT values of (\S+)", h.owner(0, "", "dump")) == ["`places`.`lat`"]
-    assert "is not undone" in h.owner(1, "NONSENSE", "load", "--force")
-    assert h.ask(SITE, "SELECT ROUND(lat, 6) FROM places") == "52.520008"
+def test_an_owners_dump_and_way_back_are_exact(h):
+    """They had six digits of a FLOAT."""
+    h.ask(SITE, "CREATE TABLE places (lat FLOAT, lon FLOAT DEFAULT 13.404954, vote ENUM(X'f09f918d', X'f09f918e'));"
+                "INSERT INTO places VALUES (52.520008, DEFAULT, 2); CREATE VIEW v AS SELECT * FROM places; CREATE PROCEDURE p() DO 1")
+    shown = "SELECT ROUND(lat, 6), ROUND(DEFAULT(lon), 6), HEX(vote) FROM places"
+    dump = h.owner(0, "", "dump")
+    assert "is undone" in h.owner(1, "NONSENSE", "load", "--force")
+    for words in (["DROP TABLE places", "load", "--force"], ["", "load", "--back"], [dump, "load", "--force"]):
+        h.owner(0, *words)
+    assert h.ask(SITE, shown).split() == ["52.520008", "13.404954", "F09F918E"]
 
 
 def test_an_owner_names_one_of_his_extra_databases(h):

@@ -216,6 +216,9 @@ def test_pages_are_served_throughout():
         assert cluster.page("SELECT COUNT(*) FROM orders") == [str(pages + 1)]
         dump, = cluster.directory.glob(".before-upgrade-*/shop.sql.gz")
         assert b"('old')" in gzip.decompress(dump.read_bytes())
+        cluster.ask("CREATE DATABASE copy", "data2")
+        loaded = cluster.run("data2", "sh", "-c", f"gzip -dc {dump} | {' '.join(CLIENT)} --socket=/run/mariadb.sock copy")
+        assert cluster.ask("SELECT n FROM copy.history; SELECT COUNT(*) FROM copy.history FOR SYSTEM_TIME ALL", "data2") == ["2", "2"], loaded.stderr
         assert "nothing to upgrade" in cluster.upgrade(node="data2").stdout
         assert not (cluster.place / "upgrade/first.sql").exists(), "a table's name has broken the rebuild"
 

@@ -12,11 +12,13 @@ import time
 import pytest
 
 from backup_cluster import A, B, h, log_for_a_failure, pytestmark  # noqa: F401
+from random_tables import UNREPEATABLE
 from supervised import wait_for
 
 STALE_TRIGGER = ("CREATE TABLE a (n INT, old INT)", "CREATE TRIGGER stale BEFORE UPDATE ON a FOR EACH ROW SET NEW.old = 1", "ALTER TABLE a DROP old")
-# Its dump does not load: both values become the same string there.
-UNLOADABLE = "CREATE TABLE f (n ENUM('', 'b') PRIMARY KEY)", "INSERT IGNORE INTO f VALUES (''), ('no member')"
+# Its dump does not load: both rows get the same day there.
+UNLOADABLE = ("CREATE TABLE f (at TIMESTAMP, day DATE AS (DATE(at)) STORED UNIQUE)", "SET time_zone = '+02:00'",
+              "INSERT INTO f (at) VALUES ('2026-01-01 23:00'), ('2026-01-02 01:00')")
 
 
 class Shop:
@@ -109,6 +111,19 @@ def test_a_float_keeps_all_its_digits(shop):
     shop.page("DELETE FROM f")
     shop.restore()
     assert shop.page("SELECT ROUND(n, 7) FROM f") == ["1.0000001", "1.0000002"]
+
+
+def test_a_proof_and_a_restore_name_a_column_that_comes_back_changed(shop):
+    """They only tested that the dump loads."""
+    shop.sql(f"USE a_example; {UNREPEATABLE}")
+    shop.run("backup", "now", A)
+    shop.sql("DROP TABLE a_example.visits")
+    assert "`visits`.`day`" in shop.run("backup", "prove", A, code=1)
+    assert "`visits`.`day`" in shop.run("restore", A, "--yes", code=1) and "visits" not in shop.sql("SHOW TABLES FROM a_example")
+    assert "`visits`.`day`" in shop.run("restore", A, "--yes", "--force")
+    shop.sql("DROP TABLE a_example.visits")
+    shop.run("backup", "now", A)
+    shop.run("backup", "prove", A)
 
 
 def test_a_dump_that_does_not_load_replaces_nothing_and_is_not_deleted(shop):

@@ -15,6 +15,7 @@ import threading
 import pytest
 
 from process_cluster import OUTSIDE, pytestmark  # noqa: F401
+from random_tables import UNREPEATABLE
 from supervised import BINARY, TOP, wait_for
 from test_manual import FENCE
 from test_tutorial import PAGE, SITE, application
@@ -285,6 +286,31 @@ def test_a_site_that_has_run_since_the_pause_began_is_not_handed_over(pair):
     assert "outside" in move(one, two, site, code=1)[0]["error"]
     assert "outside" in move(one, two, site, f"--force --via={two.address('web1')}")[0]["not_moved"][0]
     assert [value(two, site, key) for key in ("suspended", "moving")] == ["yes", ""], "the operator had suspended it"
+
+
+def test_a_column_that_arrives_changed_stops_the_move(pair):
+    """The move compared two dumps of the old cluster, and never read the new one."""
+    one, two = pair
+    site = "votes.example"
+
+    def sql(cluster, statements):
+        node = next(name for name in ("data1", "data2") if cluster.do(name, "database", code=None).returncode == 0)
+        client = cluster.inside(node, "mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-N", "votes_example", "-e", statements)
+        return subprocess.check_output(client, text=True).strip()
+
+    one.do("data1", "site", "add", site, "quota=", "rewrite=", "workers=1", "database=yes", "--yes")
+    wait_for("its database", (one.data / site / ".database/name").exists, 120)
+    sql(one, "CREATE TABLE votes (vote ENUM(X'f09f918d', X'f09f918e')); INSERT INTO votes VALUES (2); CREATE TABLE gone (n INT);"
+             f"CREATE VIEW broken AS SELECT n FROM gone; DROP TABLE gone; {UNREPEATABLE}")
+    older = "require = move.require_verb; move.require_verb = lambda at, nodes, verb, usage='': require(at, nodes, verb, usage and 'later')"
+    with moving(one, two, site, "adding", "exit(3)", older) as client:
+        assert "of one has an older release" in client.communicate(timeout=600)[0] and client.returncode == 1
+    assert "the view votes_example.broken" in move(one, two, site, code=1)[0]["error"]
+    sql(one, "DROP VIEW broken")
+    [report] = move(one, two, site, code=1)
+    assert (report["state"], report["not_moved"]) == ("not-moved", ["the exact values of the column `visits`.`day`"])
+    sql(one, "DROP TABLE visits")
+    assert move(one, two, site)[0]["not_moved"] == [] and sql(two, "SELECT HEX(vote) FROM votes") == "F09F918E"
 
 
 def test_a_site_that_has_left_and_cannot_start_raises_an_alarm(pair):

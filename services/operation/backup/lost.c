@@ -45,7 +45,7 @@ static void examine(struct search *s, const char *name, const char *in_server, b
 	/* The first backup of a site can meet a database that is just being created. */
 	if (!last && (exists || !s->was_saved))
 		return;
-	lost->any = true;
+	lost->tags = task_text("%s,lacking:%s", lost->tags ? lost->tags : ",lacking", in_server);
 	if (last)
 		lost->earlier = task_text("%s%s %ld\n", lost->earlier, in_server, last);
 	if (exists && time(NULL) - last > EMPTY_ALARM_S)

@@ -10,7 +10,7 @@
 #include "src/site/site.h"
 
 struct lost {
-	bool any;	     /* the snapshot needs the tag `lacking` (snapshot.h) */
+	const char *tags;    /* for the snapshot (snapshot.h), each after a comma. NULL: none */
 	const char *warning; /* NULL: none, or it has been given for long enough */
 	const char *filled;  /* a line for each database that has tables */
 	const char *earlier; /* the recorded lines of the lost ones */

@@ -1,5 +1,6 @@
 #include "services/operation/backup/prune.h"
 
+#include <limits.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -54,20 +55,72 @@ bool prune_repository(const struct cluster *cluster, const char *site, size_t da
 	return forget(cluster, &prune);
 }
 
+static bool is_same_kind(const struct snapshot *a, const struct snapshot *b)
+{
+	return !a->repository == !b->repository && strcmp(a->tags, b->tags) == 0;
+}
+
+static bool is_last_of_its_kind(const struct snapshot *old, const struct snapshot *proved)
+{
+	for (const struct snapshot *later = old + 1; later <= proved; later++)
+		if (is_same_kind(old, later))
+			return false;
+	return true;
+}
+
+static long period_of(size_t rule, time_t time)
+{
+	struct tm utc;
+
+	gmtime_r(&time, &utc);
+	return rule == KEEP_DAILY     ? time / DAY_S
+	       : rule == KEEP_WEEKLY  ? time / DAY_S - (utc.tm_wday + 6) % 7 /* its Monday */
+	       : rule == KEEP_MONTHLY ? 12L * utc.tm_year + utc.tm_mon
+				      : utc.tm_year;
+}
+
+/* The rule keeps the last one of so many periods. A period without a backup does not count. */
+static bool is_kept_by_rule(const struct snapshot *old, const struct snapshot *proved, size_t rule,
+			    uint32_t periods)
+{
+	long later = LONG_MAX;
+
+	for (const struct snapshot *one = proved; periods > 0; one--) {
+		const long period = period_of(rule, one->time);
+		const bool is_kept = !one->incomplete && !one->purged && period != later;
+		if (one == old)
+			return is_kept;
+		if (is_kept) {
+			later = period;
+			periods--;
+		}
+	}
+	return false;
+}
+
+static bool has_expired(const struct cluster *cluster, const struct snapshot *old,
+			const struct snapshot *proved)
+{
+	static const time_t days_of[KEEP_KINDS] = {[KEEP_DAILY] = 1, 7, 31, 366};
+	const uint32_t *keep = backup_settings(cluster)->keep;
+	time_t days = MAX(RECENT_DAYS, howmany(keep[KEEP_HOURLY], 24));
+
+	for (size_t i = KEEP_DAILY; i < KEEP_KINDS; i++) {
+		if (is_kept_by_rule(old, proved, i, keep[i]))
+			return false;
+		days = MAX(days, days_of[i] * keep[i]);
+	}
+	return old->time < MIN(proved->time, time(NULL)) - days * DAY_S &&
+	       (!proved->lacking || old->incomplete || !is_last_of_its_kind(old, proved));
+}
+
 bool prune_leftovers(const struct cluster *cluster, const struct snapshots *list,
 		     const struct snapshot *proved)
 {
-	static const time_t days_of[KEEP_KINDS] = {[KEEP_DAILY] = 1, 7, 31, 366};
-	time_t days = MAX(RECENT_DAYS, howmany(backup_settings(cluster)->keep[KEEP_HOURLY], 24));
 	bool good = true;
 
-	if (proved->lacking)
-		return true;
-	for (size_t i = 0; i < KEEP_KINDS; i++)
-		days = MAX(days, days_of[i] * backup_settings(cluster)->keep[i]);
 	for (const struct snapshot *old = list->all; good && old < proved; old++)
-		if (!old->purged && old->time < MIN(proved->time, time(NULL)) - days * DAY_S &&
-		    (old->incomplete || old->lacking || (proved->repository && !old->repository)))
+		if (!old->purged && !is_same_kind(old, proved) && has_expired(cluster, old, proved))
 			good = forget(cluster, &(struct restic){{"forget", old->id},
 								.site = old->repository});
 	return good;

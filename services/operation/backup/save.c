@@ -148,8 +148,8 @@ bool save_site(const struct cluster *cluster, const struct cluster_share *site, 
 	const char *tags = dumped ? "--tag=database" : "--tag=incomplete";
 	for (; *extra; extra++)
 		tags = task_text("%s,extra:%s", tags, *extra);
-	if (lost.any)
-		tags = task_text("%s,lacking", tags);
+	if (lost.tags)
+		tags = task_text("%s%s", tags, lost.tags);
 	if (wanted)
 		restic_add(&restic, tags);
 	if (purge)

@@ -155,9 +155,10 @@ const char *site_database_lacking(const char *site, const char *path)
 static bool prove_one(struct database database, const char *path, const char *guarded)
 {
 	struct load_file file;
-	const bool good = open_dump(&file, &database, path) &&
-			  scratch_try(&database, guarded, (struct load_file *[]){&file}, 1) == 1;
+	bool good = open_dump(&file, &database, path);
 
+	file.may_differ = !guarded;
+	good = good && scratch_try(&database, guarded, (struct load_file *[]){&file}, 1) == 1;
 	load_file_close(&file);
 	return good;
 }

@@ -20,9 +20,9 @@ const char *site_database_password(const char *site);
 bool site_database_save(const char *site, const char *path);
 /* For the way back from a restore: without damaged tables. */
 bool site_database_save_readable(const char *site, const char *path);
-/* Whether such a dump loads into a scratch database (scratch.h). False after a message. */
+/* Whether such a dump passes in a scratch database (scratch.h). False after a message. */
 bool site_database_prove(const char *site, const char *path);
-/* The same, even if the disk gets low. */
+/* The same, even if the disk gets low. A column that differs is only named. */
 bool site_database_prove_forced(const char *site, const char *path);
 /* Locks a suspended site out of its database until it is released (seize.h). */
 void site_database_seize(const char *site, bool force);

@@ -29,6 +29,7 @@ static const char jq_program[] =
 	"  any(.tags[]; . == \"database\"), any(.tags[]; . == \"incomplete\"), "
 	"  any(.tags[]; . == \"lacking\"), "
 	"  \",\" + (.tags | map(select(startswith(\"extra:\"))[6:]) | join(\",\")) + \",\", "
+	"  (.tags | sort | join(\",\") | @uri), "
 	"  (.excludes // [] | join(\"\\n\") | split(\"\\ufffd\") | join(\"?\"))] "
 	" | map(tostring) | join(\" \")), \"\\u0000\"";
 
@@ -37,7 +38,7 @@ static bool parse(char *id, struct snapshot *snapshot)
 	char *time = text_split(id), *bytes = text_split(time), *files = text_split(bytes),
 	     *since = text_split(files), *database = text_split(since),
 	     *incomplete = text_split(database), *lacking = text_split(incomplete),
-	     *extra = text_split(lacking), *excluded = text_split(extra);
+	     *extra = text_split(lacking), *tags = text_split(extra), *excluded = text_split(tags);
 	struct moment moment;
 
 	if (id[strspn(id, SMALL_ALPHANUMERIC)] || extra[strspn(extra, ALPHANUMERIC ",_-")] ||
@@ -46,6 +47,7 @@ static bool parse(char *id, struct snapshot *snapshot)
 	snapshot->id = task_text("%s", id);
 	snapshot->excluded = task_text("%s", excluded);
 	snapshot->extra = task_text("%s", extra);
+	snapshot->tags = task_text("%s", tags);
 	snapshot->time = moment.first;
 	snapshot->since = strtoll(since, NULL, 10);
 	snapshot->bytes = strtoull(bytes, NULL, 10);

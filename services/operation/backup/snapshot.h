@@ -6,6 +6,7 @@
  *   extra:DB     also has /data/.backup/NAME.sql.gz.extra/DB
  *   lacking      a database was dropped or emptied (lost.h). restic prunes each set of tags by
  *                itself, so these snapshots displace none that has the database
+ *   lacking:DB   the same for each of them, by its name in the server
  *   incomplete   its job has failed
  *   since:TIME   the site was added after that purge of its name (purged.h)
  *   cluster      has certificates, SSH host key, purges, users' services and profiles, and
@@ -24,6 +25,7 @@ struct snapshot {
 	const char *repository; /* `site` of a struct restic */
 	const char *excluded;	/* a list (exclude.h), from the root directory */
 	const char *extra;	/* its extra databases, with commas around them */
+	const char *tags;	/* all of them, as one word */
 	time_t time, since;
 	uint64_t bytes, files;
 	bool database, incomplete, lacking;

@@ -11,7 +11,6 @@
 
 #define CLIENT_SOCKET "/run/mariadb.sock"
 #define CLIENT	      "/usr/bin/mariadb"
-#define CLIENT_DUMP   "/usr/bin/mariadb-dump"
 #define CLIENT_GZIP   "/bin/gzip"
 /* The first arguments of each client. By default it refuses a server without TLS. */
 #define CLIENT_OPTIONS "--no-defaults", "--skip-ssl"

@@ -1,5 +1,5 @@
 /*
- * supervisor database [dump SITE | load SITE [FILE] | unlock SITE | upgrade] [--json], on the data node that runs the
+ * supervisor database [checksum SITE | dump SITE | load SITE [FILE] | unlock SITE | upgrade] [--json], on the data node that runs the
  * server, and `access SITE` on any data or php node: lists the databases, writes one to standard
  * output, puts such a file into one. The work is done by MariaDB's own programs.
  */
@@ -180,17 +180,19 @@ int cmd_database(int argc, char **argv)
 	char *extra = options.arguments > 1 ? strdupa(options.argument[1]) : NULL;
 	const char *site = strsep(&extra, "/");
 	const bool dumps = site && options.arguments == 2 && strcmp(verb, "dump") == 0;
+	const bool sums = site && options.arguments == 2 && strcmp(verb, "checksum") == 0;
 	const bool whole_site = site && !extra && options.arguments == 2;
 	const bool asks = whole_site && strcmp(verb, "access") == 0;
 	const bool unlocks = whole_site && strcmp(verb, "unlock") == 0;
 
 	if (!site && strcmp(verb, "upgrade") == 0)
 		return server_is_here() ? cmd_database_upgrade(&options) : EXIT_NO;
-	if (*verb && !dumps && !asks && !unlocks && (!site || strcmp(verb, "load") != 0))
-		return usage_error(argv[0],
-				   "found %s, expected access, dump, load or unlock, and a site, "
-				   "or upgrade alone",
-				   verb);
+	if (*verb && !dumps && !sums && !asks && !unlocks && (!site || strcmp(verb, "load") != 0))
+		return usage_error(
+			argv[0],
+			"found %s, expected access, checksum, dump, load or unlock, and a site, "
+			"or upgrade alone",
+			verb);
 	if (site && (strlen(site) >= NAME_BYTES || *site == '-' ||
 		     site[strspn(site, "abcdefghijklmnopqrstuvwxyz0123456789.-")]))
 		return usage_error(argv[0], "found \"%s\", expected the name of a site", site);
@@ -209,8 +211,10 @@ int cmd_database(int argc, char **argv)
 		return EXIT_NO;
 	if (unlocks)
 		return crashes_unlock(CLIENT_SOCKET, name) < 0 ? EXIT_NO : EXIT_FINE;
-	if (!dumps)
+	if (!dumps && !sums)
 		return load(site, extra, database, &options);
 	answer_is_whole();
+	if (sums)
+		return dump_checksums(&database, stdout) < 0;
 	return (options.replace ? copy_dump : dump_print)(&database, 1) < 0;
 }

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -125,10 +126,32 @@ int copy_pin(const char *folder, const char *path)
 {
 	const int fd = open(pin_of(path).path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
-	if (fd >= 0 && close(fd) == 0 && replace_sync_directory(folder) == 0)
-		return 0;
+	if (fd >= 0 && flock(fd, LOCK_EX) == 0 && replace_sync_directory(folder) == 0)
+		return fd;
 	log_warn("create %s" COPY_PIN, path);
-	return -1;
+	return tree_close(fd, -1);
+}
+
+void copy_each_abandoned(const char *folder, const void *owner,
+			 void (*each)(const void *owner, const char *site, const char *extra))
+{
+	char pattern[PATH_MAX];
+	glob_t found;
+
+	snprintf(pattern, sizeof(pattern), "%s/*." ANY_STAMP COPY_UNFINISHED, folder);
+	if (glob(pattern, 0, NULL, &found) != 0)
+		return;
+	for (char **path = found.gl_pathv; *path; path++) {
+		const int fd = open(*path, O_RDONLY | O_CLOEXEC);
+		if (fd < 0 || tree_close(fd, flock(fd, LOCK_SH | LOCK_NB)) < 0)
+			continue;
+		char *label = *path + strlen(folder) + 1, *site = strpbrk(label, COPY_OF_SITE);
+		strrchr(label, 'T')[-(int)strlen(".YYYY-MM-DD")] = '\0';
+		if (site)
+			*site++ = '\0';
+		each(owner, site ? site : label, site ? label : "");
+	}
+	globfree(&found);
 }
 
 int copy_unpin(const char *path)

@@ -32,9 +32,15 @@ time_t copy_keep(const struct database *database, const char *folder, const char
 /* The site's last one up to that time. Returns its time, or 0 if there is none. */
 time_t copy_find(const char *folder, const char *site, const char *suffix, time_t until,
 		 char path[PATH_MAX]);
-/* Adds a COPY_UNFINISHED beside a copy, which then does not expire. -1 with a message printed. */
+/*
+ * Adds a COPY_UNFINISHED beside a copy, which then does not expire. Returns a descriptor, which
+ * shows that the load still runs, or -1 with a message printed.
+ */
 int copy_pin(const char *folder, const char *path);
-/* Removes it again, and the copy's week begins. -1 with a message printed. */
+/* Calls `each` for the pins of loads that have ended. `extra` is "" for a main database. */
+void copy_each_abandoned(const char *folder, const void *owner,
+			 void (*each)(const void *owner, const char *site, const char *extra));
+/* Removes a pin again, and the copy's week begins. -1 with a message printed. */
 int copy_unpin(const char *path);
 /*
  * Removes the files of one site, or of all for "*", that were written up to that time. Only

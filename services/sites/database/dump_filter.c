@@ -7,6 +7,8 @@
 #include "src/base/log.h"
 
 #define CREATED_BYTES_MAX (1 << 20)
+#define CHECKSUMS_BYTES_MAX \
+	(32 << 20)	       /* of half a million columns; further ones are not compared */
 #define INSERT_TIMES	  8    /* the server's limit: the largest row that is dumped, all escaped */
 #define LONG_STRING_SHARE 2048 /* of the server's limit; a table has at most 1,017 columns */
 
@@ -138,6 +140,20 @@ static void suggest_old(struct dump_filter *filter, const char *database)
 		snprintf(filter->old, sizeof(filter->old), "%s", database);
 }
 
+static void note_checksum(struct dump_filter *filter, const char *text, size_t length)
+{
+	const size_t at = filter->checksums_bytes;
+
+	length = strnlen(text, length - (text[length - 1] == '\r'));
+	if (at + length > CHECKSUMS_BYTES_MAX)
+		return;
+	filter->checksums = realloc(filter->checksums, at + length + sizeof("\n"));
+	if (!filter->checksums)
+		fatal("keep the checksums");
+	memcpy(mempcpy(filter->checksums + at, text, length), "\n", sizeof("\n"));
+	filter->checksums_bytes += length + 1;
+}
+
 static void note_comment(struct dump_filter *filter, const char *text, size_t length)
 {
 	char line[SQL_NAME_BYTES], database[SQL_NAME_BYTES];
@@ -148,6 +164,8 @@ static void note_comment(struct dump_filter *filter, const char *text, size_t le
 		filter->missing = "the line \"-- Dump completed\"";
 	else if (strstr(line, "-- Dump completed") == line)
 		filter->missing = NULL;
+	else if (strstr(line, DUMP_CHECKSUM) == line)
+		note_checksum(filter, text, length);
 	else if (strstr(line, "-- phpMyAdmin SQL Dump") == line)
 		filter->php_my_admin = true;
 	else if (sscanf(line, "-- Host: %*s Database: %255[^\r]", database) == 1 ||
@@ -566,4 +584,5 @@ int dump_filter_programs(const struct dump_filter *filter, FILE *from, void *own
 void dump_filter_free(struct dump_filter *filter)
 {
 	free(filter->created);
+	free(filter->checksums);
 }

@@ -20,6 +20,9 @@
 #define DUMP_COPY_MARK \
 	"BEGIN NOT ATOMIC FOR o IN (\nSELECT IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE')"
 
+/* Begins a comment with the checksum and the name of a column (dump_table.h). */
+#define DUMP_CHECKSUM "-- Checksum "
+
 /* Programs are triggers, views, routines and events. Only our own dumps can be split. */
 enum dump_part { DUMP_ALL, DUMP_TABLES, DUMP_PROGRAMS, DUMP_DROPS };
 
@@ -34,6 +37,8 @@ struct dump_filter {
 	char *created;		  /* names that the dump creates, each between two NULs */
 	size_t created_bytes;
 	bool has_statement, php_my_admin, is_own, has_sequence;
+	char *checksums; /* those lines; NULL: it has none */
+	size_t checksums_bytes;
 	const char *missing; /* the end that the dump's beginning has announced */
 };
 

@@ -32,7 +32,7 @@ struct sql_reader {
 	FILE *from;
 	size_t limit;	  /* bytes of one statement */
 	bool raw_strings; /* the caller has seen NO_BACKSLASH_ESCAPES */
-	bool own_dump;	  /* the caller knows that our mariadb-dump has written the rest */
+	bool own_dump;	  /* the caller knows that the rest is a dump of ours */
 
 	/* The current statement, with the comments before it and its delimiter. No NUL ends it. */
 	char *text;

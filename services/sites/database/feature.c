@@ -181,6 +181,8 @@ static const struct verb verbs[] = {
 	 .node = "data", .service = "database-tend"},
 	{"database", cmd_database, "access SITE", "show a database's address and password",
 	 .role = VERB_ADMIN, .node = "data", .service = "database-place"},
+	{"database", cmd_database, "checksum SITE[/NAME]", "print a checksum of each column",
+	 .role = VERB_ADMIN, .node = "data", .service = "database-tend", .spread = VERB_ONCE},
 	{"database", cmd_database, "dump SITE[/NAME] [--replace]",
 	 "write a dump to standard output", .role = VERB_ADMIN, .node = "data",
 	 .service = "database-tend", .spread = VERB_ONCE},

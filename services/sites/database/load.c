@@ -8,11 +8,11 @@
 
 #include "services/sites/database/copy.h"
 #include "services/sites/database/dump.h"
-#include "services/sites/database/dump_floats.h"
 #include "services/sites/database/load_input.h"
 #include "services/sites/database/scratch.h"
 #include "services/sites/database/seize.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/syntax/moment.h"
 
 #define PRIVILEGES_S 120 /* in which database-limits@ must see that a database is empty */
@@ -92,6 +92,7 @@ static bool check(struct load *load)
 			   load_input_open(request->back ? earlier : request->file, load->copies),
 			   request->database.name, &load->facts) < 0)
 		return false;
+	load->input.may_differ = !request->back; /* a person may have edited the file */
 	if (!load->facts.over_limit || !load->input.filter.created)
 		return true;
 	log_warnx("%s is over its database's size limit, and cannot create the tables that a dump "
@@ -191,15 +192,12 @@ static bool regain_privileges(const struct load *load, struct load_file *copy)
 
 static bool may_undo(struct load *load)
 {
-	const struct database *database = &load->request->database;
 	const char *obstacle = NULL;
 
 	if (!load->second.time)
 		obstacle = "there is no copy";
 	else if (load->facts.over_limit)
 		obstacle = "the copy is over the site's size limit";
-	else if (database->host && !dump_floats_are_short(database))
-		obstacle = "the copy could change values that the load has not touched";
 	else if (!prove_second(load))
 		obstacle = "the copy is not proved";
 	if (obstacle)
@@ -289,16 +287,16 @@ bool load_take_back(struct load_request *request, bool back, const char *as_of)
 int load_database(const struct load_request *request)
 {
 	struct load load = {.request = request, .input.fd = -1};
-	int result = -1;
+	int result = -1, pin = -1;
 
 	snprintf(load.label, sizeof(load.label), "%s%s%s", request->extra ? request->extra : "",
 		 request->extra ? COPY_OF_SITE : "", request->site);
 	if (find_database(&load) && check(&load) && (request->force || rehearse(&load)) &&
 	    save_copy(&load, &load.second) &&
-	    (!load.second.time || copy_pin(load.copies, load.second.path) == 0))
+	    (!load.second.time || (pin = copy_pin(load.copies, load.second.path)) >= 0))
 		result = run(&load);
 	else
 		leave_unchanged(&load);
 	load_file_close(&load.input);
-	return result;
+	return tree_close(pin, result);
 }

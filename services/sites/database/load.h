@@ -9,7 +9,7 @@
  *  6. If step 4 has failed, what it has left is saved, and the second copy is loaded.
  *
  * The node may die. So the command that goes back is printed before step 4, and the copy is pinned
- * until the database is whole. Each later load names a pinned copy.
+ * until the database is whole. Each later load names a pinned copy, and an operator's raises an alarm.
  */
 #ifndef SUPERVISOR_SERVICES_DATABASE_LOAD_H
 #define SUPERVISOR_SERVICES_DATABASE_LOAD_H

@@ -22,6 +22,7 @@ enum {
 struct load_file {
 	int fd;
 	struct dump_filter filter;
+	bool may_differ; /* from its checksums: a trial then only warns */
 
 	/* Of the last run. */
 	bool connected, incomplete; /* incomplete: a program was left out */

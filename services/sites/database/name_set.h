@@ -11,6 +11,7 @@ struct name_set {
 
 /* Sends `query`, or the rest of one, and adds its lines. None may be empty. Returns as client_answer(). */
 int name_set_ask(struct name_set *set, struct client *client, const char *query, int stop);
+void name_set_add(struct name_set *set, const char *name);
 bool name_set_has(const struct name_set *set, const char *name);
 void name_set_free(struct name_set *set);
 

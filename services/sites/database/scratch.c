@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "services/sites/database/accounts.h"
+#include "services/sites/database/dump.h"
 #include "services/sites/database/reserve.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
@@ -117,12 +118,23 @@ static pid_t start_guard(const struct database *scratch, const char *data)
 	_exit(client_execute(scratch->socket, WITH_NAME(LOCK_OUT), scratch->name) < 0);
 }
 
+static bool matches_checksums(const struct database *scratch, const struct load_file *file)
+{
+	const long differing =
+		file->filter.checksums ? dump_compare(scratch, file->filter.checksums) : 0;
+
+	if (differing > 0 && !file->may_differ)
+		log_warnx("the loaded copy differs in %ld of its columns", differing);
+	return differing == 0 || file->may_differ;
+}
+
 static size_t load_all(const struct database *scratch, struct load_file *const file[], size_t count)
 {
 	size_t loaded = 0;
 
 	while (loaded < count &&
-	       load_file_run(file[loaded], scratch, LOAD_HAS_ROLE | LOAD_QUIET) == 0)
+	       load_file_run(file[loaded], scratch, LOAD_HAS_ROLE | LOAD_QUIET) == 0 &&
+	       matches_checksums(scratch, file[loaded]))
 		loaded++;
 	return loaded;
 }

@@ -29,8 +29,9 @@ struct scratch_name {
 };
 
 /*
- * Loads the files in turn into a new database, and drops it. Unless `data` is NULL, root gives up
- * before the disk of that directory is low. Returns how many were loaded; if fewer, after a message.
+ * Loads the files in turn into a new database, compares it with their checksums, and drops it.
+ * Unless `data` is NULL, root gives up before the disk of that directory is low. Returns how many
+ * have passed; if fewer, after a message.
  */
 size_t scratch_try(const struct database *site, const char *data, struct load_file *const file[],
 		   size_t count);

@@ -139,12 +139,27 @@ static void expire_dumps(const char *data)
 	globfree(&found);
 }
 
+static void add_load_alarm(const void *owner, const char *site, const char *extra)
+{
+	const struct site_accounts *accounts = owner;
+
+	for (size_t i = 0; i < accounts->count; i++)
+		if (strcmp(accounts->site[i], site) == 0)
+			alarm_add(
+				"database/load", accounts->site[i],
+				"the database of %s%s%s is partly loaded: load the file again, or "
+				"use `database load --back`",
+				site, *extra ? "/" : "", extra);
+}
+
 static int follow(struct client *client, const char *socket, const char *data,
 		  const struct site_accounts *accounts, int signals, enum upgrade_state upgrade)
 {
 	struct nightly nightly = {.socket = socket, .data = data};
+	char copies[PATH_MAX];
 	int answers;
 
+	snprintf(copies, sizeof(copies), "%s/" COPY_FOLDER, data);
 	for (size_t i = 0; i < accounts->count; i++)
 		if (!accounts->is_taken[i])
 			nightly_add(&nightly, accounts->site[i], accounts->name[i]);
@@ -159,6 +174,7 @@ static int follow(struct client *client, const char *socket, const char *data,
 					  "%s: " NAME_TAKEN ", and restart this service",
 					  accounts->site[i]);
 		nightly_add_alarms(&nightly);
+		copy_each_abandoned(copies, accounts, add_load_alarm);
 		alarms_raise(answers == 0);
 		publish_names(data, accounts);
 		if (answers && upgrade != UPGRADE_UNFINISHED)
