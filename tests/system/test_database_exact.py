@@ -62,7 +62,7 @@ def test_the_plain_client_loads_programs_sequences_and_history(empty):
             "CREATE TRIGGER y BEFORE INSERT ON t FOR EACH ROW SET NEW.icon = CONCAT(NEW.icon, '👎')", "CREATE FUNCTION f() RETURNS INT RETURN 7",
             "CREATE EVENT e ON SCHEDULE EVERY 1 YEAR STARTS '2037-01-01' DO DO 1", "SET NAMES latin1", "CREATE VIEW b AS SELECT f() AS n, 'é' AS e",
             "CREATE VIEW a AS SELECT * FROM b", "CREATE TABLE stays (room INT, a DATE, b DATE, note TEXT UNIQUE, FULLTEXT (note), "
-            "PERIOD FOR p (a, b), UNIQUE (room, p WITHOUT OVERLAPS)) SELECT 1 AS room, '2026-01-01' AS a, '2026-01-02' AS b, 'x' AS note",
+            "PERIOD FOR p (a, b), UNIQUE (room, p WITHOUT OVERLAPS))", "INSERT INTO stays VALUES (1, '2026-01-01', '2026-01-02', 'x')",
             "CREATE TABLE parts (n INT) WITH SYSTEM VERSIONING PARTITION BY SYSTEM_TIME SELECT 1 AS n", "DELETE FROM parts")
     copy, expected = dump(empty, "--replace"), as_page(empty, shown)
     command(empty, *empty.client(A), sql=copy)

@@ -174,7 +174,7 @@ def test_a_scratch_database_that_its_owner_has_locked_counts_for_the_size_of_the
 
 def test_an_owners_dump_and_way_back_are_exact(h):
     """They had six digits of a FLOAT."""
-    h.ask(SITE, "CREATE TABLE places (lat FLOAT, lon FLOAT DEFAULT 13.404954, vote ENUM(X'f09f918d', X'f09f918e'));"
+    h.ask(SITE, "CREATE TABLE places (lat FLOAT, lon FLOAT DEFAULT 13.404954, vote ENUM('none', X'f09f918e'));"
                 "INSERT INTO places VALUES (52.520008, DEFAULT, 2); CREATE VIEW v AS SELECT * FROM places; CREATE PROCEDURE p() DO 1")
     shown = "SELECT ROUND(lat, 6), ROUND(DEFAULT(lon), 6), HEX(vote) FROM places"
     dump = h.owner(0, "", "dump")

@@ -300,7 +300,7 @@ def test_a_column_that_arrives_changed_stops_the_move(pair):
 
     one.do("data1", "site", "add", site, "quota=", "rewrite=", "workers=1", "database=yes", "--yes")
     wait_for("its database", (one.data / site / ".database/name").exists, 120)
-    sql(one, "CREATE TABLE votes (vote ENUM(X'f09f918d', X'f09f918e')); INSERT INTO votes VALUES (2); CREATE TABLE gone (n INT);"
+    sql(one, "CREATE TABLE votes (vote ENUM('none', X'f09f918e')); INSERT INTO votes VALUES (2); CREATE TABLE gone (n INT);"
              f"CREATE VIEW broken AS SELECT n FROM gone; DROP TABLE gone; {UNREPEATABLE}")
     older = "require = move.require_verb; move.require_verb = lambda at, nodes, verb, usage='': require(at, nodes, verb, usage and 'later')"
     with moving(one, two, site, "adding", "exit(3)", older) as client:
