@@ -135,6 +135,7 @@ def test_the_virtual_hosts_move_and_what_is_unknown_is_named(h):
         "homedir/any/index.html": "any", "homedir/blog/home.html": "blog", "homedir/blog/index.php5": "old"}, code=1)
     hosts = ("www.hosts", "alias", "x.hosts", "www.blog.hosts")
     assert [h.get(f"{host}.example", secure=True)[1] for host in hosts] == ["front", "front", "any", "blog"]
+    assert h.get("hosts.example", "/missing", secure=True)[0] == 404, "the old server had no front controller"
     assert h.get("hosts.example")[0] == 301 and set(report["pages"].values()) == {"200"} and "mail." not in report["dns"][0]
     assert report["state"] == "imported" and ["a_b.hosts.example" in line for line in report["lost"]] == [True] and report["no_ssh_key"]
     assert not [word for word in ("new.key", "proxy_backend", "userdata/stray", "LVE_CPU", "plugin/data", "own.conf", "index.php5")
