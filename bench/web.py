@@ -69,7 +69,8 @@ REQUESTS = {  # site, path, encoding
 
 def start_plain_nginx(cluster: nodes.Cluster) -> None:
     profile = pathlib.Path(nodes.TOP, "profiles/web.profile").read_text(encoding="utf-8")
-    files = {"cluster.conf": re.sub("cron = .*", "page-cache = 1h", cluster.cluster_file()), "services/plain/plain.service": SERVICE,
+    settings = re.sub("cron = .*", "page-cache = 1h", cluster.cluster_file()).replace("htaccess = yes\n", "")  # the web node sends the files
+    files = {"cluster.conf": settings, "services/plain/plain.service": SERVICE,
              "services/plain/conf.in": NGINX, "services/plain/static.in": STATIC,
              "profiles/web.profile": profile + "services = plain open-22\n",
              "services/open-22.service": "kind = oneshot\nrequires = firewall\ncapabilities = net_admin\n"
