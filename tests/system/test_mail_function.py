@@ -5,6 +5,7 @@ import email.policy
 import json
 import os
 import pathlib
+import quopri
 import subprocess
 
 import pytest
@@ -100,6 +101,9 @@ mail('a@x.example', 's', str_repeat('x', 998))
 mail('a@x.example', 's', str_repeat('x', 999))
 mail('a@x.example', 's', "a=b \n" . str_repeat('ä ', 3000) . "\nend", "Content-Type: text/html; charset=utf-8\r\nContent-Transfer-Encoding: 8bit")
 mail('a@x.example', 's', base64_encode(str_repeat('abc', 2000)), 'Content-Transfer-Encoding: base64')
+mail('a@x.example', 's', 'y' . str_repeat("\r\n", 70000))
+mail('a@x.example', 's', str_repeat("x\n", 32500) . str_repeat('y', 999))
+mail('a@x.example', 's', str_repeat('ä ', 50000) . "\r\n")
 mailer(str_repeat('Grüße ', 90), '', 'b@x.example')
 mailer('s', 'a@x.example', 'b@x.example')
 """.split("\n")[1:-1]
@@ -185,7 +189,7 @@ def test_a_call_does_what_it_does_with_phps_own(results, call):
 def test_who_gets_a_message(results, call):
     seen = results[1][call]
     assert (seen["result"], recipients(seen)) == RECIPIENTS[call]
-    assert bool(seen["said"]) == ("jörg@" in call or "root" in call)  # no bounce will tell of these
+    assert bool(seen["said"]) == ("jörg@" in call or "root" in call)
     assert not any("müller".encode() in file or "from" not in parse(file.partition(b"\n")[2]) for file in seen["files"])
 
 
@@ -204,3 +208,40 @@ def test_a_message_that_does_not_fit_is_sent_to_nobody(tmp_path):
     small = ["unshare", "--mount", "sh", "-ec", 'mount -t tmpfs -o size=64k tmpfs "$MAIL_QUEUE"; exec "$@"', "sh"]
     seen = run(tmp_path, [call], "-ddisable_functions=mail", prefix=small)[call]
     assert (seen["result"], seen["files"]) == (False, []) and "quota" in seen["said"][0]
+
+
+MIB = 1 << 20
+LINES = "x" * 62 + "\r\n"
+# The piece that is repeated, the size, the headers, and whether it fits.
+LARGE = [("x" * 63 + "\n", 64 * MIB, "", True), (LINES, 64 * MIB, "", True), ("x" * 63 + " ", 60 * MIB, "", True),
+         ("x" * 63 + " ", 60 * MIB, "Content-Type: multipart/mixed; boundary=b", True),
+         ("x" * 63 + "\n", 64 * MIB + 64, "", False), ("ä" * 32, 24 * MIB, "", False), (LINES, 64, "X: y\n" * 60000 + "X: y", False)]
+
+
+@pytest.mark.parametrize("way", ["mail", "sendmail", "sendmail -bs"])
+@pytest.mark.parametrize("piece, size, headers, fits", LARGE, ids=["lf", "crlf", "encoded", "broken", "large", "large encoded", "headers"])
+def test_a_message_of_64_mib_fits_into_the_default_memory(tmp_path, way, piece, size, headers, fits):
+    """34 MB ended the page."""
+    write_programs(tmp_path)
+    body, queue = piece.encode() * (size // 64), tmp_path / "queue"
+    (tmp_path / "body").write_bytes(body)
+    (tmp_path / "headers").write_text(headers)
+    (tmp_path / "page.php").write_text("<?php require 'mail.php'; exit((int)!mail('a@x.example', 's', file_get_contents('body'), "
+                                       "file_get_contents('headers')));")
+    message = f"To: a@x.example\n{headers}".rstrip().encode() + b"\n\n" + body + b"\n"
+    sendmail = f"{TOP}/image/root/php/usr/sbin/sendmail"
+    words, given = {"mail": (["page.php"], b""), "sendmail": ([sendmail, "-t"], message),
+                    "sendmail -bs": ([sendmail, "-bs"], b"RCPT TO:<a@x.example>\r\nDATA\r\n" + message + b".\r\nQUIT\r\n")}[way]
+    done = subprocess.run([f"/usr/bin/php{PHP_VERSION}", "-n", "-dmemory_limit=128M", "-dpcre.jit=0", "-ddisable_functions=mail", *words],
+                          input=given, cwd=tmp_path, capture_output=True, check=False,
+                          env={"MAIL_QUEUE": str(queue), "MAIL_FROM": "www@a.example", "MAIL_FUNCTION": "mail.php"})
+    said, files = (done.stdout + done.stderr).decode(), [path.read_bytes() for path in queue.glob("*")]
+    for path in (tmp_path / "body", *queue.glob("*")):
+        path.unlink()
+    assert (b"250 queued" in done.stdout if "-bs" in way else done.returncode == 0) == fits and len(files) == fits, said
+    assert ("larger than 64 MiB" in said or "longer than 256 KiB" in said) != fits and "memory" not in said
+    if fits:
+        head, _, got = files[0].partition(b"\n\n")
+        got = quopri.decodestring(got) if b"quoted-printable" in head else got.replace(b"\n", b"") + b"\n" if headers else got
+        is_whole = got == body.replace(b"\r", b"") + b"\n"  # pytest would take minutes to show a difference
+        assert is_whole and max(map(len, files[0].split(b"\n"))) <= 998
