@@ -267,6 +267,28 @@ def test_a_dead_name_blocks_no_new_one_and_a_forgotten_address_counts(tmp_path: 
         world.await_names("a.example", "a.example", "www.a.example", "addon.example", "parked.example")
 
 
+def test_a_forgotten_aaaa_record_counts_without_ipv6_but_not_behind_a_balancer(tmp_path: Path) -> None:
+    """The name led `here`, and the authority refused each order. The node has no route to these addresses."""
+    old, card, balancer = "2001:db8:77::2", "2001:db8:31::1", "2001:db8:99::1"
+    with hosting(tmp_path) as world:
+        path = Path(world.s.config, "cluster.conf")
+        text = path.read_text("utf-8").replace("role = web\n", f"role = web\ncard = any {card}/64\n")
+        for number, node in enumerate(("data1", "web1", "php1"), 1):
+            key = base64.b64encode(bytes([number]) * 32).decode()
+            text = text.replace(f"[node {node}]\n", f"[node {node}]\nendpoint = 203.0.113.{number}\ntunnel-key = {key}\ncard = any dhcp\n")
+        path.write_text(f"network = wireguard\n{text}", "utf-8")
+        world.move("a.example", "www.a.example")
+        world.move("b.example", "www.b.example", to=BALANCER)
+        for host, address in {"a.example": old, "www.a.example": card, "b.example": balancer}.items():
+            world.dns("add-aaaa", host=host, addresses=[address])
+        world.begin()
+        wait_for("the orders", lambda: ["www.a.example"] in world.ordered() and ["b.example", "www.b.example"] in world.ordered(), 100)
+        assert [(host["leads"], host["reason"]) for host in (*world.show("a.example")["hosts"], world.show("b.example")["hosts"][0])] == [
+            ("elsewhere", f"its AAAA record [{old}] is no web node"), ("here", WEB_NODE),
+            ("here", f"through {BALANCER}; [{balancer}] is not checked")]
+        assert not any("a.example" in names for names in world.ordered())
+
+
 def test_no_working_name_is_lost(tmp_path: Path) -> None:
     """An addon name once replaced an imported wildcard at once, and in silence."""
     with hosting(tmp_path, a="names = *.a.example shop.forbidden.example addon.example") as world:

@@ -64,7 +64,7 @@ static const struct key top_keys[] = {
 	{"acme", "none",
 	 "https URL of the directory of the ACME server that issues the sites' certificates",
 	 .set = set_acme},
-	{"acme-contact", "none", "e-mail address to which the ACME server sends notices", 0,
+	{"acme-contact", "none", "e-mail address for the ACME account; Let's Encrypt ignores it", 0,
 	 KIND_MAIL, .at = AT(contact)},
 	{"acme-root", "none",
 	 "root certificate of a private ACME server: the base64 lines of its PEM file, joined into "

@@ -10,6 +10,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "services/node/network/feature.h"
 #include "src/base/crc32.h"
 #include "src/base/subprocess.h"
 
@@ -138,6 +139,34 @@ bool reach_is_public(const struct cluster *cluster, const struct in6_addr *addre
 	return true;
 }
 
+static bool is_on_card(const struct cards *cards, const struct in6_addr *address)
+{
+	for (size_t i = 0; i < cards->line_count; i++) {
+		const struct card_line *line = &cards->line[i];
+		if (line->kind == CARD_ADDRESS &&
+		    (card_line_is_ipv6(line)
+			     ? memcmp(line->prefix.bytes, address, sizeof(*address)) == 0
+			     : is_within_ipv4(address, line->prefix.bytes, 32)))
+			return true;
+	}
+	return false;
+}
+
+/* False: a web node has only an address that a router has given it. */
+static bool knows_web_ipv6(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->node_count; i++) {
+		const struct cards *cards = &network_node(cluster, &cluster->node[i])->cards;
+		bool written = false;
+		for (size_t n = 0; n < cards->line_count; n++)
+			written |= cards->line[n].kind == CARD_ADDRESS &&
+				   card_line_is_ipv6(&cards->line[n]);
+		if (strcmp(cluster->node[i].role, "web") == 0 && cards_have_ipv6(cards) && !written)
+			return false;
+	}
+	return true;
+}
+
 static bool is_web_address(const struct cluster *cluster, const struct in6_addr *address)
 {
 	for (size_t i = 0; i < cluster->address_count; i++) {
@@ -151,14 +180,15 @@ static bool is_web_address(const struct cluster *cluster, const struct in6_addr 
 		const struct cluster_node *node = &cluster->node[i];
 		if (strcmp(node->role, "web") == 0 &&
 		    (is_within_ipv4(address, &node->address.address, 32) ||
+		     is_on_card(&network_node(cluster, node)->cards, address) ||
 		     (node->endpoint.s_addr && is_within_ipv4(address, &node->endpoint, 32))))
 			return true;
 	}
 	return false;
 }
 
-/* `address`: as in a URL. */
-static void fetch(const char *token, const char *name, const char *address, struct reach *reach)
+/* `address`: as in a URL. Returns whether it has responded. */
+static bool fetch(const char *token, const char *name, const char *address, struct reach *reach)
 {
 	char url[512], secure[64], others[64], output[32768] = "";
 	const char *const argument[] = {
@@ -192,29 +222,59 @@ static void fetch(const char *token, const char *name, const char *address, stru
 		reach->leads = LEADS_ELSEWHERE;
 		snprintf(reach->reason, sizeof(reach->reason), "%s is another server", address);
 	}
+	return status != 0;
 }
 
-static struct reach check_address(const struct cluster *cluster, const char *token,
-				  const char *name, const struct in6_addr *address, int *fetches)
+#define ADDRESS_TEXT_BYTES (INET6_ADDRSTRLEN + 2)
+
+/* Of one name. */
+struct survey {
+	const struct cluster *cluster;
+	const char *token, *name;
+	int fetches;
+	bool direct;			    /* it has a web node's IPv4 address */
+	char unchecked[ADDRESS_TEXT_BYTES]; /* the IPv6 address of rule 6; "": none */
+};
+
+static struct reach check_address(struct survey *survey, const struct in6_addr *address)
 {
-	char ipv6[INET6_ADDRSTRLEN], text[INET6_ADDRSTRLEN + 2];
+	const bool is_ipv4 = IN6_IS_ADDR_V4MAPPED(address);
+	char ipv6[INET6_ADDRSTRLEN], text[ADDRESS_TEXT_BYTES];
 	struct reach reach = {.leads = LEADS_UNKNOWN};
 
-	if (IN6_IS_ADDR_V4MAPPED(address))
+	if (is_ipv4)
 		inet_ntop(AF_INET, address->s6_addr + MAPPED_BYTES, text, sizeof(text));
 	else
 		snprintf(text, sizeof(text), "[%s]",
 			 inet_ntop(AF_INET6, address, ipv6, sizeof(ipv6)));
-	if (is_web_address(cluster, address)) {
+	if (is_web_address(survey->cluster, address)) {
+		survey->direct |= is_ipv4;
 		reach.leads = LEADS_HERE;
 		snprintf(reach.reason, sizeof(reach.reason), "%s", text);
-	} else if (!reach_is_public(cluster, address)) {
+	} else if (!reach_is_public(survey->cluster, address)) {
 		snprintf(reach.reason, sizeof(reach.reason), "%s is not a public web address",
 			 text);
-	} else if ((*fetches)++ < FETCHES_MAX) {
-		fetch(token, name, text, &reach);
+	} else if ((survey->fetches++ >= FETCHES_MAX ||
+		    !fetch(survey->token, survey->name, text, &reach)) &&
+		   !is_ipv4) {
+		memcpy(survey->unchecked, text, sizeof(text));
 	}
 	return reach;
+}
+
+/* Rule 6. */
+static void judge_unchecked(const struct survey *survey, struct reach *reach)
+{
+	const size_t used = strlen(reach->reason);
+
+	if (survey->direct && knows_web_ipv6(survey->cluster)) {
+		reach->leads = LEADS_ELSEWHERE;
+		snprintf(reach->reason, sizeof(reach->reason), "its AAAA record %s is no web node",
+			 survey->unchecked);
+	} else {
+		snprintf(reach->reason + used, sizeof(reach->reason) - used, "; %s is not checked",
+			 survey->unchecked);
+	}
 }
 
 /* The names in the NS records of that zone. Returns their number. */
@@ -290,8 +350,8 @@ struct reach reach_check(const struct cluster *cluster, const char *token, const
 {
 	struct reach result = {.leads = LEADS_ELSEWHERE, .reason = "it has no address"};
 	struct reach_addresses found = {0};
+	struct survey survey = {.cluster = cluster, .token = token, .name = name};
 	uint32_t digest = 0;
-	int fetches = 0;
 	bool any_here = false;
 
 	if (!(uncached && look_up_uncached(cluster, name, &found)) &&
@@ -304,12 +364,13 @@ struct reach reach_check(const struct cluster *cluster, const char *token, const
 	if (known && known->addresses == digest)
 		return *known;
 	for (size_t i = 0; i < found.count && (i == 0 || result.leads != LEADS_ELSEWHERE); i++) {
-		const struct reach one =
-			check_address(cluster, token, name, &found.address[i], &fetches);
+		const struct reach one = check_address(&survey, &found.address[i]);
 		any_here |= one.leads == LEADS_HERE;
 		if (i == 0 || one.leads > result.leads)
 			result = one;
 	}
+	if (result.leads == LEADS_HERE && survey.unchecked[0])
+		judge_unchecked(&survey, &result);
 	result.addresses = digest;
 	result.any_here = any_here;
 	return result;

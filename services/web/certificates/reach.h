@@ -7,6 +7,9 @@
  *    cluster has. Redirects are followed, but every connection goes to port 80 or 443 of that address.
  * 4. No other address gets a packet: the site's owner chooses what the name servers say.
  * 5. One address that leads elsewhere decides. Otherwise one that leads here does.
+ * 6. A data node may have no IPv6, which an authority tries first. So a public IPv6 address that
+ *    gives no response leads elsewhere if the name has a web node's own IPv4 address: no CDN is in
+ *    front of the site then. Otherwise the reason names it as unchecked.
  */
 #ifndef SUPERVISOR_SERVICES_CERTIFICATES_REACH_H
 #define SUPERVISOR_SERVICES_CERTIFICATES_REACH_H
