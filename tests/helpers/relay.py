@@ -3,10 +3,12 @@
 Each message that it takes becomes a file in the directory: from, to, then the message. `nobody@…` is refused for good, `busy@…` for now.
 After the text, `spam@…` is refused for good, `full@…` for now, `cut@…` loses the connection, and `slow@…` gets no response.
 `typo@…` is refused with a code that blames the recipient. While the directory has a file `response`, each message gets that.
+The variable LOGINS lists the mechanisms that it offers; a `!` marks one that fails. With none, it has TLS but needs neither it nor a login.
 """
 
 import asyncio
 import contextlib
+import hmac
 import json
 import os
 import ssl
@@ -55,14 +57,27 @@ def authenticator(_server, _session, _envelope, _mechanism, data):
     return AuthResult(success=good)
 
 
+async def fail_login(_server, _arguments):
+    return AuthResult(success=False, handled=False)
+
+
+async def cram_md5(server, _arguments):
+    challenge = b"<1@relay.example>"
+    expected = b"me@relay.example " + hmac.new(b'se"cret', challenge, "md5").hexdigest().encode()
+    return AuthResult(success=await server.challenge_auth(challenge) == expected, handled=False)
+
+
 def main():
     port, *pair, directory = sys.argv[1:]
-    options = {}
+    options, handler, logins = {}, Relay(directory), os.environ.get("LOGINS", "PLAIN LOGIN").split()
+    for name in set(logins) - {"PLAIN", "LOGIN"}:
+        setattr(handler, "auth_" + name.lstrip("!").replace("-", "__"), fail_login if name[0] == "!" else cram_md5)
     if pair:
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(*pair)
-        options = {"tls_context": tls, "require_starttls": True, "auth_required": True, "authenticator": authenticator}
-    controller = Controller(Relay(directory), hostname="127.0.0.1", port=int(port), ready_timeout=120, **options)
+        options = {"tls_context": tls, "require_starttls": bool(logins), "auth_required": bool(logins), "authenticator": authenticator,
+                   "auth_exclude_mechanism": {"PLAIN", "LOGIN"} - set(logins)}
+    controller = Controller(handler, hostname="127.0.0.1", port=int(port), ready_timeout=120, data_size_limit=0, **options)
     controller.start()
     while True:
         time.sleep(1000)

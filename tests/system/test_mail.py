@@ -1,7 +1,9 @@
 """What a site's pages send: from PHP's mail() in its cage, by the share, to a real relay with TLS and a password; no machines."""
 
+import base64
 import contextlib
 import fcntl
+import hashlib
 import importlib.util
 import json
 import os
@@ -18,6 +20,7 @@ from outside import has_secret_key, intruder_got, put_intruder, whole_log  # noq
 from supervised import BINARY, SANITIZED, TOP, wait_for  # noqa: E402
 from test_https import change_cluster, of, own_pair  # noqa: E402
 from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
+from unpacked import needs_programs  # noqa: E402
 
 PAGE = """<?php
 $headers = ['Cc' => '"Last, First" <first@x.example>', 'Bcc' => 'hidden@x.example', 'Reply-To' => 'Anna <anna@x.example>'];
@@ -46,9 +49,9 @@ def serve(s, address):
 
 
 @contextlib.contextmanager
-def relay(s, *arguments):
+def relay(s, *arguments, **environment):
     with subprocess.Popen(["nsenter", "--net", f"--target={s.main_pid()}", sys.executable, f"{TOP}/tests/helpers/relay.py", "2525",
-                           *arguments]) as process:
+                           *arguments], env=os.environ | environment) as process:
         try:
             wait_for("the relay", lambda: "2525" in s.in_network("ss", "-tln").stdout)
             yield
@@ -95,7 +98,7 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
         with relay(s, chain, key, arrived):
             s.ctl("restart", "mail")  # or it tries again after five minutes
             wait_for("its word", lambda: s.status("mail")["why"] == "4 taken, 1 refused, 2 wait")
-        assert folder() == ["mail", "refused"]
+        assert folder() == ["bounced", "mail"]
         serving.close()
         got = messages()
         limited = got.pop("one@x.example", None) or got.pop("two@x.example")  # a.example may send one in an hour
@@ -104,7 +107,7 @@ def test_a_page_sends_mail_also_while_the_relay_is_away(tmp_path):
             "page.php:1 > lib/send.php:2 > lib/send.php(2) : eval()'d code:1", "page.php:1 > lib/send.php:3"}
         assert "X-Queue" not in limited["text"] + got["bert@x.example"]["text"]
         assert limited["from"] == "www@a.example" and "a.example: its limit of 1 an hour is reached: the others wait" in s.ctl("log", "mail").stdout
-        assert sorted(got) == ["bert@x.example", "first@x.example", "hidden@x.example"]
+        assert sorted(got) == ["bert@x.example", "first@x.example", "hidden@x.example", "web@b.example"]
         one = got["bert@x.example"]
         assert (one["from"], one["site"], one["sealed"]) == ("bounces@b.example", "b.example", True)
         head, _, body = one["text"].partition("\r\n\r\n")
@@ -166,7 +169,7 @@ def test_the_list_has_each_queue_and_the_relays_last_response(tmp_path):
         first, second = listed(s, "list")
         assert first.pop("responded").endswith("Z") and first.pop("oldest_s") >= 7200
         assert first.pop("response") == "250 OK"  # the message that was tried before goes last
-        assert first == {"site": "a.example", "state": "on", "waiting": 1, "refused": 1, "sent": 2, "limit": 200}
+        assert first == {"site": "a.example", "state": "on", "waiting": 1, "held": 0, "refused": 1, "sent": 2, "limit": 200}
         assert listed(s, "list", "b.example") == [second] and (second["waiting"], second["response"]) == (0, "")
         assert verb(s, "list").stdout.splitlines()[1].split()[:3] == ["a.example", "on", "1"]
         assert "expected a site" in verb(s, "list", "c.example").stderr
@@ -218,14 +221,14 @@ def test_one_sites_spam_holds_only_its_own_mail(tmp_path):
         s.wait_state("mail", "ready")
         with serve(s, "nfs-a"):
             await_status(s, "0 taken, 9 refused, 30 wait")
-            assert "mail: a.example is refused by the relay" in alarms(s) and "b.example" not in alarms(s)
+            assert "mail: a.example is refused by the relay" in alarms(s) and "b.example is refused" not in alarms(s)
             put(s, "b", "new", "order@x.example\n\ntext\n")
             wait_for("the neighbour's message", lambda: delivered(tmp_path))
             s.ctl("restart", "mail")
             await_status(s, "0 taken, 0 refused, 30 wait")
             assert queued(s) == [(30, 3), (0, 6)] and "a.example is refused" in alarms(s)
             assert verb(s, "delete", "a.example", "--yes").stdout == "33 deleted\n"
-            wait_for("the alarm to end", lambda: not alarms(s))
+            wait_for("the alarm to end", lambda: "a.example" not in alarms(s))
 
 
 @needs_relay
@@ -263,6 +266,119 @@ def test_the_operator_lists_resends_and_deletes_messages(tmp_path):
             await_status(s, "2 taken, 5 refused, 0 wait")
             assert recipients(tmp_path) == ["one", "three"] and queued(s) == [(0, 2), (0, 1)]
             assert [line.split()[1] for line in listed(s, "log", "a.example", "--grep=one@")] == ["refused", "taken"]
+
+
+def states(s, site):
+    return [row["state"] for row in listed(s, "queue", f"{site}.example")]
+
+
+@needs_relay
+def test_each_message_that_is_given_up_is_a_bounce_or_an_alarm(tmp_path):
+    """A shop lost each enquiry between its orders. mail() had returned true, and there was no alarm."""
+    failing = ["spam", "order", "typo", "busy"]
+    with data_node({"a": failing, "b": failing}, a="mail-from = owner@a.example") as s, relay(s, tmp_path):
+        shell(s, """for site in a b; do cd /srv/$site.example/.mail; touch -d '4 days ago' 003.mail; echo no address >004.mail
+            printf 'huge@x.example\nSubject: big\n\n' >005.mail; truncate -s 65M 005.mail; done""")
+        put(s, "a", "006", "typo@x.example\nX-Queue-Sender: stranger@a.example\nFrom: v@x.example\nSubject: one\x1b\n two\n\nsecret\n")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "2 taken, 11 refused, 0 wait")
+            assert (states(s, "a"), states(s, "b")) == (["bounced"] * 6, ["refused"] * 5)
+            assert "b.example has undelivered mail" in alarms(s) and "a.example" not in alarms(s)
+            assert set(recipients(tmp_path)) == {"order", "owner"}
+            text = "".join(text for to, text in delivered(tmp_path) if to == "owner")
+            for part in ("Subject: Undelivered mail of a.example", "Auto-Submitted: auto-replied", "554 5.7.1 looks like spam", "550 5.1.1",
+                         "451 try again later", "expected a file with an address", "larger than 64 MiB", "Subject: one? two\r\n"):
+                assert part in text
+            assert "secret" not in text and "stranger" not in text
+            assert listed(s, "list")[0]["sent"] == 7 + recipients(tmp_path).count("owner")
+            assert verb(s, "delete", "b.example", "--yes").stdout == "5 deleted\n"
+            wait_for("the alarm to end", lambda: not alarms(s))
+
+
+@needs_relay
+def test_a_bounce_that_fails_or_exceeds_a_limit_is_an_alarm(tmp_path):
+    with data_node({"a": ["typo"], "b": ["typo"] * 2}, a="mail-from = nobody@a.example", b="mail-from = owner@b.example\nmail = 2") as s:
+        s.wait_state("mail", "ready")
+        with relay(s, tmp_path), serve(s, "nfs-a"):
+            await_status(s, "0 taken, 3 refused, 0 wait")
+            assert all(f"{site}.example has undelivered mail" in alarms(s) for site in "ab")
+            s.ctl("restart", "mail")
+            wait_for("the alarms", lambda: s.status("mail")["why"].startswith("0 taken, 0 refused") and alarms(s).count("undelivered") == 2)
+            assert [line.split(" ", 1)[1] for line in listed(s, "log", "a.example", "--grep=bounce")] == [
+                "bounce not taken to nobody@a.example: 550 no such user"]
+            assert not delivered(tmp_path) and queued(s) == [(0, 1), (0, 2)]
+
+
+@needs_relay
+def test_a_site_gets_ten_bounces_an_hour(tmp_path):
+    with data_node({"a": ["typo"]}, a="mail-from = owner@a.example") as s, relay(s, tmp_path):
+        s.wait_state("mail", "ready")
+        shell(s, r"printf '%s 18\n0 0 \n9\n' $(date +%s) >/srv/.mail-counts/a.example")
+        with serve(s, "nfs-a"):
+            await_status(s, "0 taken, 1 refused, 0 wait")
+            s.ctl("restart", "mail")
+            put(s, "a", "001", "typo@x.example\n\ntext\n")
+            wait_for("the alarm", lambda: "a.example has undelivered mail" in alarms(s))
+            assert recipients(tmp_path) == ["owner"] and states(s, "a") == ["bounced", "refused"]
+
+
+@needs_relay
+def test_held_mail_is_an_alarm_until_it_is_released(tmp_path):
+    with data_node({"a": ["order", "victim", "new"]}) as s, relay(s, tmp_path):
+        shell(s, "cd /srv/a.example/.mail; mv 000.mail 000.held; mv 001.mail 001.held")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            await_status(s, "1 taken, 0 refused, 0 wait")
+            assert "a.example has mail that a restore has held" in alarms(s) and listed(s, "list")[0]["held"] == 2
+            assert "a.example~alarm" in shell(s, "ls /srv/.mail-counts")
+            assert verb(s, "delete", "a.example", "--grep=held.*victim", "--yes").stdout == "1 deleted\n"
+            assert verb(s, "resend", "a.example").stdout == "1 queued again\n"
+            await_status(s, "2 taken, 0 refused, 0 wait")
+            assert recipients(tmp_path) == ["new", "order"] and not alarms(s) and "~alarm" not in shell(s, "ls /srv/.mail-counts")
+
+
+def key_digest(key):
+    public = subprocess.check_output(["openssl", "pkey", "-in", key, "-pubout", "-outform", "der"])
+    return base64.b64encode(hashlib.sha256(public).digest()).decode()
+
+
+@needs_relay
+@needs_programs
+@pytest.mark.parametrize("logins, trust, error", [
+    ("PLAIN LOGIN !GSSAPI !NTLM !CRAM-MD5 !DIGEST-MD5", "authority", None), ("LOGIN !GSSAPI !NTLM", "authority", None),
+    ("PLAIN !CRAM-MD5", "authority", None), ("CRAM-MD5 !GSSAPI", "authority", None), ("", "none", None), ("PLAIN", "key", None),
+    ("PLAIN", "none", "curl: (60)"), ("PLAIN", "other key", "curl: (90)"), ("", "other key", "curl: (90)")])
+def test_a_relay_with_other_logins_or_a_self_signed_certificate(tmp_path, logins, trust, error):
+    """With the image's curl. It chose one mechanism that could not work, and verified a certificate where plain text would have done."""
+    chain, key = own_pair(tmp_path, "localhost")
+    top = "mail-relay = localhost:2525" + " me@relay.example" * bool(logins)
+    top += {"key": f"\nmail-relay-key = {key_digest(key)}", "other key": f"\nmail-relay-key = {'A' * 43}="}.get(trust, "")
+    s = data_node({"a": ["one"]}, top=top + "\nnotify = ops@x.example")
+    path = pathlib.Path(s.config, "node.conf")
+    path.write_text(path.read_text("utf-8").replace("= secret\n", '= se"cret\n'), "utf-8")
+    if trust == "authority":
+        (trusted := tmp_path / "trusted").mkdir()
+        shutil.copy(chain, trusted / "ca-certificates.crt")
+        s.prefix += ["/bin/sh", "-ec", f'mount --bind {trusted} /etc/ssl/certs; exec "$@"', "sh"]
+    with s, relay(s, chain, key, tmp_path, LOGINS=logins):
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            assert wait_for("a response", lambda: listed(s, "list")[0]["response"]).startswith(error or "250 OK")
+        told = subprocess.run(["nsenter", "--net", "--mount", "--pid", f"--target={s.main_pid()}", BINARY, "notify", "test"], check=False,
+                              env={**os.environ, "SUPERVISOR_CONFIG": s.config}, capture_output=True, text=True)
+        assert (told.returncode == 0) == (not error), told.stderr
+    assert [json.loads(path.read_text("utf-8"))["sealed"] for path in tmp_path.glob("*.json")] == ([] if error else [True, True])
+    assert error or delivered(tmp_path)[0] == ("one", "Subject: s\r\n\r\ntext\r\n")
+
+
+@needs_relay
+def test_the_largest_message_of_a_page_is_sent(tmp_path):
+    with data_node({}) as s, relay(s, tmp_path):
+        put(s, "a", "000", "one@x.example\n" + "X: y\n" * 50000 + "\n" + ("x" * 511 + "\n") * (128 << 10) + "\n")
+        s.wait_state("mail", "ready")
+        with serve(s, "nfs-a"):
+            wait_for("the message", lambda: s.status("mail")["why"] == "1 taken, 0 refused, 0 wait", 300)
 
 
 @needs_relay
@@ -325,7 +441,8 @@ def test_a_site_cannot_write_as_its_neighbour(tmp_path):
         with serve(s, "nfs-a"):
             await_status(s, f"{len(FORGED) + len(HONEST) + len(envelopes) + 1} taken, 2 refused, 0 wait")
         assert "replaced From: x@b.example" in listed(s, "log", "a.example")[0]
-    *mails, large = (json.loads(path.read_text("utf-8")) for path in sorted(tmp_path.glob("*.json")))
+    arrived = (json.loads(path.read_text("utf-8")) for path in sorted(tmp_path.glob("*.json")))
+    *mails, large = (mail for mail in arrived if mail["to"] == ["to@x.example"])  # the others are bounces
     heads = [f"\r\n{mail['text']}".partition("\r\n\r\n")[0].replace("\r\n", "\n").strip() for mail in mails]
     assert heads[0] == "From: a@granted.b.example\nReply-To: x@b.example"
     for header, head in zip(FORGED, heads):
@@ -403,7 +520,7 @@ def test_nothing_in_a_queue_misleads_the_service(tmp_path):
             printf 'dots@x.example\n\none\r.\rMAIL FROM:<b@b.example>\n\0.\n' >8.mail""")
         s.wait_state("mail", "ready")
         with serve(s, "nfs-a"):
-            await_status(s, "2 taken, 4 refused, 0 wait")
+            await_status(s, "2 taken, 4 refused, 1 wait")
         assert delivered(tmp_path) == [("dots", "\r\none\r\n.\r\nMAIL FROM:<b@b.example>\r\n.\r\n"), ("last", "Subject: s\r\n\r\ntext\r\n")]
         assert shell(s, "cd /srv/b.example; ls sent; tail -n1 index.php") == "1.mail\nthe password\n"
         assert "to huge@x.example: refused: larger than 64 MiB" in whole_log(s, "mail")
@@ -430,7 +547,7 @@ def test_the_hourly_limit_outlasts_the_process(tmp_path):
         before = s.wait_state("mail", "ready")
         with serve(s, "nfs-a"):
             await_status(s, "1 taken, 1 refused, 32 wait")
-            assert "mail: a.example is at its hourly limit" in s.ctl("why").stdout
+            assert "a.example is at its hourly limit" in s.ctl("why").stdout
             # What the relay defers is no way to hammer it either.
             wait_for("the other site's attempts", lambda: whole_log(s, "mail").count("to busy@") >= 6)
             assert whole_log(s, "mail").count("to busy@") == 6
@@ -438,7 +555,7 @@ def test_the_hourly_limit_outlasts_the_process(tmp_path):
             assert s.ctl("reload").returncode == 0 and s.ctl("restart", "mail").returncode == 0
             wait_for("a new process", lambda: s.status("mail")["starts"] > before["starts"])
             await_status(s, "0 taken, 0 refused, 32 wait")
-            assert "mail: a.example is at its hourly limit" in s.ctl("why").stdout
+            assert "a.example is at its hourly limit" in s.ctl("why").stdout
         assert [to for to, _ in delivered(tmp_path)] == ["one"]
 
 

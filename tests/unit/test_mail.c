@@ -19,7 +19,7 @@
 
 static void its_settings(void **state)
 {
-	static const struct mail_relay relay = {"smtp://r.example:587", "a\"b\\c"};
+	static const struct mail_relay relay = {.url = "smtp://r.example:587", .user = "a\"b\\c"};
 	const struct post post = {&relay,	   "d:\"e",	  "s.example",
 				  "www@s.example", "x@y.example", NULL};
 	char text[1024] = "";
@@ -27,16 +27,16 @@ static void its_settings(void **state)
 
 	(void)state;
 	assert_non_null(to);
-	post_settings(&post, to);
+	post_settings(&post, "AUTH=PLAIN", to);
 	fclose(to);
-	assert_string_equal(text,
-			    "silent\nurl = \"smtp://r.example:587/s.example\"\n"
-			    "mail-from = \"<www@s.example>\"\nmail-rcpt = \"<x@y.example>\"\n"
-			    "user = \"a\\\"b\\\\c:d:\\\"e\"\nssl-reqd\n"
-			    "upload-file = \"-\"\ncrlf\nconnect-timeout = 20\nmax-time = 600\n"
-			    "dump-header = \"-\"\n"
-			    "write-out = \"\\ncurl: (%{exitcode}) %{errormsg}\\n"
-			    "%{response_code} %{size_upload}\"\n");
+	assert_string_equal(
+		text, "silent\nurl = \"smtp://r.example:587/s.example\"\n"
+		      "mail-from = \"<www@s.example>\"\nmail-rcpt = \"<x@y.example>\"\n"
+		      "user = \"a\\\"b\\\\c:d:\\\"e\"\nlogin-options = \"AUTH=PLAIN\"\nssl-reqd\n"
+		      "upload-file = \"-\"\ncrlf\nconnect-timeout = 20\nmax-time = 600\n"
+		      "dump-header = \"-\"\n"
+		      "write-out = \"\\ncurl: (%{exitcode}) %{errormsg}\\n"
+		      "%{response_code} %{size_upload}\"\n");
 }
 
 static void what_becomes_of_it(void **state)
@@ -104,6 +104,17 @@ static void a_message_is_tried_again_after_five_minutes_or_a_restart(void **stat
 	assert_true(is_due(&turn, 0, 1000001));
 }
 
+static void an_hour_has_ten_bounces(void **state)
+{
+	const time_t start = 1800000000;
+	struct mail_count count = {.start = start, .sent = 20, .bounces = COUNT_BOUNCES_MAX};
+
+	(void)state;
+	assert_false(count_allows_bounce(&count, start + 3599));
+	count_add(&count, 1, start + 3600);
+	assert_true(count_allows_bounce(&count, start + 3601));
+}
+
 static void addresses(void **state)
 {
 	static const char *const good[] = {"a@b", "first.last+tag@mail.example.org",
@@ -150,6 +161,12 @@ static void relays(void **state)
 		assert_string_equal(relay.user ? relay.user : "-",
 				    cases[i].user ? cases[i].user : "-");
 	}
+	struct mail_relay relay = {0};
+	assert_false(value_mail_relay_key(&arena, &place, "AAAA", &relay));
+	assert_false(value_mail_relay_key(
+		&arena, &place, "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=\"", &relay));
+	assert_true(value_mail_relay_key(&arena, &place,
+					 "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", &relay));
 	arena_free(&arena);
 }
 
@@ -202,7 +219,7 @@ static void an_address_leaves_while_messages_are_sent(void **state)
 	serving_begin(address.name);
 	const struct turn_report report = queue_run(&turn, open("a.example/.mail", O_RDONLY));
 	assert_int_equal(report.taken, 1);
-	assert_int_equal(report.waiting, 1);
+	assert_int_equal(report.now[QUEUE_WAITING], 1);
 	assert_int_equal(access("a.example/.mail/2.mail", F_OK), 0);
 	snprintf(command, sizeof(command), "rm -r %s", root);
 	assert_int_equal(system(command), 0);
@@ -216,6 +233,7 @@ int main(void)
 		cmocka_unit_test(only_lf_ends_a_line),
 		cmocka_unit_test(an_hour_begins_with_its_first_message),
 		cmocka_unit_test(a_message_is_tried_again_after_five_minutes_or_a_restart),
+		cmocka_unit_test(an_hour_has_ten_bounces),
 		cmocka_unit_test(addresses),
 		cmocka_unit_test(relays),
 		cmocka_unit_test(an_address_leaves_while_messages_are_sent),

@@ -67,6 +67,7 @@ void request_purge(struct worker_context *context, const struct request *request
 		fatal("delete the access logs of %s", site);
 	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s" JOURNAL_NEW, site));
 	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s" JOURNAL_OLD, site));
+	task_remove(task_text(DATA "/" COUNT_FOLDER "/%s" COUNT_ALARM, site));
 	const char *backups = give_up_backups(context->cluster, site);
 	/* In one step, because a site of this name may be added while the files are deleted. */
 	task_remove(trash);

@@ -137,8 +137,8 @@ static bool send_mail(const struct message *message, const char *address, const 
 	static struct buffer text;
 	const struct cluster *cluster = message->context->cluster;
 	const char *from = notify_settings(cluster)->from, *node = message->context->self->name;
-	const struct post post = {mail_relay(cluster),	 password, node,
-				  from ? from : address, address,  NULL};
+	struct post post = {mail_relay(cluster),   password, node,
+			    from ? from : address, address,  NULL};
 	FILE *to = buffer_begin(&text);
 	char date[40];
 
@@ -161,12 +161,11 @@ static bool send_mail(const struct message *message, const char *address, const 
 		"events\n",
 		node, cluster->name, cluster->name);
 	buffer_end(&text);
-	const int input = subprocess_input(text.text, text.size);
+	post.start = text.text;
 	char response[POST_RESPONSE_BYTES];
-	const bool sent = post_send(&post, input, text.size, response) == POSTED;
+	const bool sent = post_send(&post, -1, 0, response) == POSTED;
 	if (!sent)
 		log_warnx("to %s: %s", post.to, response);
-	close(input);
 	return sent;
 }
 

@@ -32,7 +32,7 @@
 #include "src/syntax/moment.h"
 #include "src/worker/worker.h"
 
-#define LIST_ROW   "%-32s %-10s %7s %7s %7s %9s  %s%s%s\n"
+#define LIST_ROW   "%-32s %-10s %7s %7s %7s %7s %9s  %s%s%s\n"
 #define REQUEST_MS 120000
 #define LOOK_MS	   200
 
@@ -104,15 +104,21 @@ static struct site_row read_row(const struct mail_command *command,
 	return row;
 }
 
+static uint32_t refused_of(const struct site_row *row)
+{
+	return row->queue.count[QUEUE_REFUSED] + row->queue.count[QUEUE_BOUNCED];
+}
+
 static void print_json_row(bool *first, const struct cluster_share *site,
 			   const struct site_row *row)
 {
 	json_open(first, NULL, '{');
 	json_string(first, "site", site->name);
 	json_string(first, "state", row->state);
-	json_number(first, "waiting", row->queue.waiting);
+	json_number(first, "waiting", row->queue.count[QUEUE_WAITING]);
 	json_number(first, "oldest_s", row->oldest_s);
-	json_number(first, "refused", row->queue.refused);
+	json_number(first, "held", row->queue.count[QUEUE_HELD]);
+	json_number(first, "refused", refused_of(row));
 	json_number(first, "sent", row->sent);
 	json_number(first, "limit", mail_site(site)->limit);
 	json_string(first, "response", row->count.response);
@@ -122,14 +128,15 @@ static void print_json_row(bool *first, const struct cluster_share *site,
 
 static void print_row(const struct cluster_share *site, const struct site_row *row)
 {
-	char waiting[16], age[32] = "-", refused[16], hour[32];
+	char waiting[16], age[32] = "-", held[16], refused[16], hour[32];
 
-	snprintf(waiting, sizeof(waiting), "%u", row->queue.waiting);
-	snprintf(refused, sizeof(refused), "%u", row->queue.refused);
+	snprintf(waiting, sizeof(waiting), "%u", row->queue.count[QUEUE_WAITING]);
+	snprintf(held, sizeof(held), "%u", row->queue.count[QUEUE_HELD]);
+	snprintf(refused, sizeof(refused), "%u", refused_of(row));
 	snprintf(hour, sizeof(hour), "%u/%u", row->sent, mail_site(site)->limit);
-	if (row->queue.waiting > 0)
+	if (row->queue.count[QUEUE_WAITING] > 0)
 		client_duration((uint64_t)row->oldest_s * 1000, age, sizeof(age));
-	printf(LIST_ROW, site->name, row->state, waiting, age, refused, hour, row->responded,
+	printf(LIST_ROW, site->name, row->state, waiting, age, held, refused, hour, row->responded,
 	       row->responded[0] ? " " : "-", row->count.response);
 }
 
@@ -141,8 +148,8 @@ static int list(struct mail_command *command)
 	if (json)
 		json_open(&first, NULL, '[');
 	else
-		printf(LIST_ROW, "SITE", "MAIL", "WAITING", "OLDEST", "REFUSED", "THIS HOUR",
-		       "LAST RESPONSE", "", "");
+		printf(LIST_ROW, "SITE", "MAIL", "WAITING", "OLDEST", "HELD", "REFUSED",
+		       "THIS HOUR", "LAST RESPONSE", "", "");
 	for (size_t i = 0; i < command->cluster->share_count; i++) {
 		const struct cluster_share *site = &command->cluster->share[i];
 		if (command->site && site != command->site)
@@ -212,7 +219,7 @@ static void read_message(int folder, const struct queue_entry *entry, struct mes
 		headers_read(&headers, file, length);
 	if (file >= 0)
 		close(file);
-	row->state = entry->refused ? "refused" : "waiting";
+	row->state = folder_state_name(entry->state);
 	moment_text(st.st_mtime, row->written);
 	snprintf(row->id, sizeof(row->id), "%.*s", entry->id_bytes, entry->name);
 	headers_get(&headers, "From", row->from, sizeof(row->from));
@@ -419,11 +426,12 @@ void mail_warn_of_resume(const struct cluster *before, const struct cluster *aft
 		struct queue_summary queue;
 		if (root < 0)
 			continue;
-		if (folder_summarize(root, site->name, &queue) == 0 && queue.waiting > 0)
+		if (folder_summarize(root, site->name, &queue) == 0 &&
+		    queue.count[QUEUE_WAITING] > 0)
 			log_warnx(
 				"warning: %s will send its waiting mail (%u). Look for spam first: "
 				"`supervisor mail queue %s`",
-				site->name, queue.waiting, site->name);
+				site->name, queue.count[QUEUE_WAITING], site->name);
 		close(root);
 	}
 }

@@ -18,6 +18,11 @@ static bool set_relay(struct parser *parser, const struct place *place, const ch
 	return relay->declined || value_mail_relay(parser->arena, place, value, relay);
 }
 
+static bool set_relay_key(struct parser *parser, const struct place *place, const char *value)
+{
+	return value_mail_relay_key(parser->arena, place, value, mail_relay(parser->cluster));
+}
+
 static bool set_password(const struct place *place, const char *value, void *field)
 {
 	return value_secret(place, value, field, MAIL_PASSWORD_BYTES);
@@ -28,6 +33,9 @@ static const struct key top_keys[] = {
 	 "SMTP server for the sites' mail, with an optional user name: `smtp.example.org:587 "
 	 "USER`; `none` declines mail",
 	 .set = set_relay},
+	{"mail-relay-key", "none",
+	 "SHA-256 of the relay's public key, in base64; for a self-signed certificate",
+	 .set = set_relay_key},
 	{0},
 };
 
@@ -37,7 +45,8 @@ static const struct key site_keys[] = {
 	 "limit of messages that the site may send in an hour; `none` turns its mail off", 0,
 	 KIND_NUMBER, .at = AT(limit), .least = 1, .most = MAIL_LIMIT_MAX, .none = "none",
 	 .words = "messages an hour"},
-	{"mail-from", "`www@NAME`", "envelope sender of the site's mail", 0, KIND_MAIL,
+	{"mail-from", "`www@NAME`",
+	 "envelope sender of the site's mail; if set, it gets the cluster's bounces", 0, KIND_MAIL,
 	 .at = AT(from)},
 	{0},
 };
@@ -58,6 +67,7 @@ static void resolve(struct parser *parser)
 	for (size_t i = 0; i < parser->cluster->share_count; i++) {
 		const struct cluster_share *site = &parser->cluster->share[i];
 		struct mail_site *mail = mail_site(site);
+		mail->gets_bounces = mail->from != NULL;
 		if (!mail->from)
 			mail->from = arena_printf(parser->arena, "www@%s", site->host);
 		if (!mail->from)
@@ -113,13 +123,13 @@ static const struct verb verbs[] = {
 	 "show each message's result and script", .role = VERB_READ, .node = "data",
 	 .service = "share-dirs"},
 	{"mail", cmd_mail, "queue SITE [--since=TIME] [--grep=PATTERN] [--lines=N]",
-	 "list the waiting and refused messages", .role = VERB_OPERATE, .node = "data",
+	 "list the messages that are not sent", .role = VERB_OPERATE, .node = "data",
 	 .service = "share-dirs"},
 	{"mail", cmd_mail, "resend SITE [ID...] [--since=TIME] [--grep=PATTERN]",
-	 "try waiting and refused messages again", .role = VERB_OPERATE, .node = "data",
+	 "try them again, and release held ones", .role = VERB_OPERATE, .node = "data",
 	 .service = "mail", .spread = VERB_ONCE},
 	{"mail", cmd_mail, "delete SITE [ID...] [--since=TIME] [--grep=PATTERN] [--yes]",
-	 "delete waiting and refused messages", .role = VERB_ADMIN, .node = "data",
+	 "delete messages that are not sent", .role = VERB_ADMIN, .node = "data",
 	 .service = "mail"},
 	{0},
 };

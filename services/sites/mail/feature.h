@@ -12,6 +12,7 @@ struct mail_relay {
 	const char *url;  /* "smtp://HOST:PORT", "smtps://…"; NULL: sites send no mail */
 	const char *user; /* NULL: it needs no login */
 	bool declined;	  /* `mail-relay = none` */
+	const char *key; /* "sha256//BASE64" of its public key; NULL: an authority vouches for it */
 };
 
 static inline struct mail_relay *mail_relay(const struct cluster *cluster)
@@ -20,8 +21,9 @@ static inline struct mail_relay *mail_relay(const struct cluster *cluster)
 }
 
 struct mail_site {
-	uint32_t limit;	  /* messages in an hour; 0: it sends none */
-	const char *from; /* the envelope sender */
+	uint32_t limit;	   /* messages in an hour; 0: it sends none */
+	const char *from;  /* the envelope sender */
+	bool gets_bounces; /* an operator has set `from`. Few sites have the default's mailbox */
 };
 
 static inline struct mail_site *mail_site(const struct cluster_share *site)

@@ -8,8 +8,29 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "services/sites/mail/count.h"
+#include "src/base/tree.h"
 #include "src/site/quarantine.h"
 #include "src/site/served.h"
+
+static const char *const endings[QUEUE_STATES] = {".mail", ".held", ".refused", ".bounced"};
+
+const char *folder_state_name(enum queue_state state)
+{
+	return state == QUEUE_WAITING ? "waiting" : endings[state] + 1;
+}
+
+static int open_queue(int root, const char *site)
+{
+	const int top = served_open(root, site, O_DIRECTORY);
+
+	return top < 0 ? -1 : tree_close(top, served_open(top, QUEUE_FOLDER, O_DIRECTORY));
+}
+
+static bool is_missing(int error)
+{
+	return error == ENOENT || error == ENOTDIR || error == ELOOP;
+}
 
 int folder_open(int root, const char *site)
 {
@@ -17,21 +38,17 @@ int folder_open(int root, const char *site)
 		errno = EBUSY;
 		return -1;
 	}
-	const int top = served_open(root, site, O_DIRECTORY);
-	if (top < 0)
-		return -1;
-	const int folder = served_open(top, QUEUE_FOLDER, O_DIRECTORY), error = errno;
-	close(top);
-	errno = error;
-	return folder;
+	return open_queue(root, site);
 }
 
 bool folder_parse_name(const char *name, struct queue_entry *entry)
 {
 	const char *end = strrchr(name, '.');
 
-	entry->refused = end && strcmp(end, QUEUE_REFUSED) == 0;
-	if (!end || (!entry->refused && strcmp(end, QUEUE_WAITING) != 0))
+	entry->state = QUEUE_WAITING;
+	while (end && entry->state < QUEUE_STATES && strcmp(end, endings[entry->state]) != 0)
+		entry->state++;
+	if (!end || entry->state == QUEUE_STATES)
 		return false;
 	const char *tried = strstr(name, QUEUE_TRIED);
 	entry->id_bytes = (int)((tried ? tried : end) - name);
@@ -69,9 +86,9 @@ static void add_to_tally(void *owner, const struct queue_entry *entry)
 {
 	struct tally *tally = owner;
 
-	if (entry->refused)
-		tally->summary->refused++;
-	else if (tally->summary->waiting++ == 0 || strcmp(entry->name, tally->first) < 0)
+	tally->summary->count[entry->state]++;
+	if (entry->state == QUEUE_WAITING &&
+	    (!tally->first[0] || strcmp(entry->name, tally->first) < 0))
 		memcpy(tally->first, entry->name, sizeof(tally->first));
 }
 
@@ -83,20 +100,73 @@ int folder_summarize(int root, const char *site, struct queue_summary *summary)
 
 	*summary = (struct queue_summary){0};
 	if (folder < 0)
-		return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? 0 : -1;
+		return is_missing(errno) ? 0 : -1;
 	const long files = folder_walk(folder, add_to_tally, &tally);
-	if (summary->waiting > 0 && fstatat(folder, tally.first, &st, AT_SYMLINK_NOFOLLOW) == 0)
+	if (tally.first[0] && fstatat(folder, tally.first, &st, AT_SYMLINK_NOFOLLOW) == 0)
 		summary->oldest = st.st_mtime;
 	close(folder);
 	return files < 0 ? -1 : 0;
 }
 
+int folder_set_state(int folder, struct queue_entry *entry, enum queue_state state,
+		     uint64_t tried_ms)
+{
+	struct queue_entry next = {
+		.id_bytes = entry->id_bytes, .state = state, .tried_ms = tried_ms};
+	char tried[32] = "";
+
+	if (tried_ms > 0)
+		snprintf(tried, sizeof(tried), QUEUE_TRIED "%llu", (unsigned long long)tried_ms);
+	snprintf(next.name, sizeof(next.name), "%.*s%s%s", entry->id_bytes, entry->name, tried,
+		 endings[state]);
+	if (renameat(folder, entry->name, folder, next.name) < 0)
+		return -1;
+	*entry = next;
+	return 0;
+}
+
 int folder_requeue(int folder, const struct queue_entry *entry)
 {
-	char name[NAME_MAX + 1];
+	struct queue_entry copy = *entry;
 
-	snprintf(name, sizeof(name), "%.*s" QUEUE_WAITING, entry->id_bytes, entry->name);
-	return renameat(folder, entry->name, folder, name);
+	return folder_set_state(folder, &copy, QUEUE_WAITING, 0);
+}
+
+static int hold_entry(void *count, int folder, const struct dirent *file, int)
+{
+	struct queue_entry entry;
+
+	if (file->d_type == DT_DIR || !folder_parse_name(file->d_name, &entry) ||
+	    entry.state != QUEUE_WAITING)
+		return 0;
+	/* A directory of the new name must neither get the message sent nor stop the restore. */
+	if (folder_set_state(folder, &entry, QUEUE_HELD, 0) == 0)
+		++*(long *)count;
+	else if (errno == EISDIR || errno == EIO)
+		return tree_remove(folder, entry.name);
+	else if (errno != ENOENT)
+		return -1;
+	return 0;
+}
+
+/* Not by folder_walk(): spam can fill a queue beyond QUEUE_FILES_MAX. */
+long folder_hold(int root, const char *site)
+{
+	const int folder = open_queue(root, site);
+	long count = 0;
+
+	if (folder < 0)
+		return is_missing(errno) ? 0 : -1;
+	/* A directory that changes while it is read may hide entries. */
+	for (long before = -1; count > before;) {
+		before = count;
+		if (tree_walk_entries(folder, 0, &count, hold_entry) < 0)
+			return tree_close(folder, -1);
+	}
+	close(folder);
+	if (count > 0)
+		count_mark_alarm(root, site, true);
+	return count;
 }
 
 off_t folder_read_recipient(int file, char to[MAIL_ADDRESS_BYTES], struct stat *st)

@@ -64,6 +64,7 @@ struct site {
 	time_t turn_began, failing_since, requeue_since;
 	uint64_t overdue_until_ms;
 	bool at_limit, count_lost;
+	bool marked;	/* it has the file COUNT_ALARM */
 	bool requested; /* its next or present turn carries out an operator's request */
 };
 
@@ -84,12 +85,14 @@ struct mailer {
 
 /* ---- turns */
 
-/* -1: it has none, or another node serves the site. A suspended site's files are left alone. */
+/* -1: it has none (ENOENT), or another node serves the site. A suspended site's files are left alone. */
 static int open_queue(const struct mailer *mailer, const struct site *site, struct stat *st)
 {
 	if (!serving_is(site->config->address->name, NULL) ||
-	    (site->config->suspended && !site->requested))
+	    (site->config->suspended && !site->requested)) {
+		errno = EBUSY;
 		return -1;
+	}
 	const int folder = folder_open(mailer->root, site->config->name);
 	if (folder < 0 || fstat(folder, st) == 0)
 		return folder;
@@ -151,6 +154,8 @@ static struct turn plan_turn(const struct mailer *mailer, struct site *site)
 			     .password = mailer->password,
 			     .attempts = paused ? 0 : count_left(&site->count, limit, time(NULL)),
 			     .retries = site->deferred < limit,
+			     .may_bounce = mail_site(site->config)->gets_bounces &&
+					   count_allows_bounce(&site->count, time(NULL)),
 			     .refusals = site->count.refusals,
 			     .relay_fails = mailer->relay_fails,
 			     .requeue_since = site->requeue_since,
@@ -208,7 +213,9 @@ static void count_turn(struct mailer *mailer, struct site *site)
 	mailer->refused += report->refused;
 	site->deferred += report->deferred;
 	if (report->taken + report->refused > 0)
-		count_add(&site->count, report->taken + report->refused, time(NULL));
+		count_add(&site->count, report->taken + report->refused + report->bounces,
+			  time(NULL));
+	site->count.bounces += report->bounces;
 	if (report->response[0]) {
 		site->count.responded = time(NULL);
 		snprintf(site->count.response, POST_RESPONSE_BYTES, "%.*s", POST_RESPONSE_BYTES - 1,
@@ -261,6 +268,13 @@ static void judge_relay(struct mailer *mailer, struct site *site)
 		}
 }
 
+static void mark_alarm(const struct mailer *mailer, struct site *site, bool raised)
+{
+	if (raised != site->marked)
+		count_mark_alarm(mailer->root, site->config->name, raised);
+	site->marked = raised;
+}
+
 static void finish_turn(struct mailer *mailer, struct site *site)
 {
 	struct turn_report *report = &site->last;
@@ -274,6 +288,8 @@ static void finish_turn(struct mailer *mailer, struct site *site)
 	mailer->running--;
 	count_turn(mailer, site);
 	judge_relay(mailer, site);
+	if (!report->failed)
+		mark_alarm(mailer, site, report->now[QUEUE_HELD] + report->now[QUEUE_REFUSED] > 0);
 	if (site->requested)
 		request_remove(mailer->root, site->config->name);
 	site->requested = false;
@@ -284,9 +300,9 @@ static void finish_turn(struct mailer *mailer, struct site *site)
 		mailer->no_relay = report->no_relay;
 	if (report->overdue)
 		site->overdue_until_ms = now_ms + 3 * QUEUE_RETRY_MS;
-	if (report->taken > 0 || (report->responded && !report->held))
+	if (report->taken > 0 || (report->responded && !report->blocked))
 		site->pause_ms = 0;
-	if (report->no_relay || report->held || report->failed) {
+	if (report->no_relay || report->blocked || report->failed) {
 		site->pause_ms = MIN(MAX(2 * site->pause_ms, PAUSE_MIN_MS), QUEUE_RETRY_MS);
 		site->paused_until_ms = now_ms + site->pause_ms;
 	}
@@ -294,7 +310,7 @@ static void finish_turn(struct mailer *mailer, struct site *site)
 	report->failed |= had_failed && report->more && !progress;
 	if (now_ms < site->paused_until_ms)
 		site->due_ms = site->paused_until_ms;
-	else if (report->waiting > 0)
+	else if (report->now[QUEUE_WAITING] > 0)
 		site->due_ms = report->more && progress ? now_ms : now_ms + RESCAN_MS;
 }
 
@@ -316,6 +332,8 @@ static void look_at_queue(struct mailer *mailer, struct site *site)
 	const int folder = open_queue(mailer, site, &st);
 
 	if (folder < 0) {
+		if (errno == ENOENT)
+			mark_alarm(mailer, site, false);
 		if (site->requested)
 			request_remove(mailer->root, site->config->name);
 		*site = (struct site){.config = site->config,
@@ -332,16 +350,19 @@ static void look_at_queue(struct mailer *mailer, struct site *site)
 
 static void find_changed_queues(struct mailer *mailer)
 {
-	static ino_t request[CLUSTER_SHARES_MAX];
+	static ino_t request[CLUSTER_SHARES_MAX], mark[CLUSTER_SHARES_MAX];
 
 	plan_visits(mailer);
 	sites_listed(mailer->cluster, mailer->root, REQUEST_FOLDER, "", request);
+	sites_listed(mailer->cluster, mailer->root, COUNT_FOLDER, COUNT_ALARM, mark);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++) {
 		struct site *site = &mailer->site[i];
 		if (site->pid > 0)
 			continue;
 		site->requested = request[i] && serving_is(site->config->address->name, NULL);
-		if (!mailer->visits.due[i] && site->last.waiting == 0 && !site->requested)
+		site->marked = mark[i] != 0;
+		if (!mailer->visits.due[i] && site->last.now[QUEUE_WAITING] == 0 &&
+		    !site->requested && !site->marked)
 			continue;
 		/* The mark outlasts the suspension by a moment. */
 		if (!site->config->suspended && quarantine_has(site->config->name))
@@ -357,14 +378,29 @@ static void add_alarms(const struct site *site, bool relay_works)
 {
 	const char *name = site->config->name;
 	const struct turn_report *last = &site->last;
+	const uint32_t *now = last->now;
+	const bool all_refused = relay_works && site->count.refusals >= QUEUE_REFUSALS &&
+				 now[QUEUE_WAITING] + now[QUEUE_REFUSED] + now[QUEUE_BOUNCED] > 0;
 
-	if (relay_works && site->count.refusals >= QUEUE_REFUSALS && last->waiting + last->kept > 0)
+	if (all_refused)
 		alarm_add("mail/refused", name,
 			  "%s is refused by the relay: see `supervisor mail log %s`", name, name);
-	else if (relay_works && loop_now_ms() < site->overdue_until_ms && last->waiting > 0)
+	else if (relay_works && loop_now_ms() < site->overdue_until_ms && now[QUEUE_WAITING] > 0)
 		alarm_add("mail/deferred", name,
 			  "%s has mail deferred for over an hour: see `supervisor mail list %s`",
 			  name, name);
+	if (now[QUEUE_REFUSED] > 0 && !all_refused)
+		alarm_add(
+			"mail/undelivered", name,
+			"%s has undelivered mail: see `supervisor mail log %s`, then `mail resend` "
+			"or `mail delete`",
+			name, name);
+	if (now[QUEUE_HELD] > 0)
+		alarm_add(
+			"mail/held", name,
+			"%s has mail that a restore has held: see `supervisor mail queue %s`, then "
+			"`mail resend` or `mail delete`",
+			name, name);
 	if (site->at_limit)
 		alarm_add("mail/limit", name,
 			  "%s is at its hourly limit: see `supervisor mail queue %s`", name, name);
@@ -379,7 +415,7 @@ static void send_status(struct mailer *mailer)
 	unsigned long waiting = 0;
 
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
-		waiting += mailer->site[i].last.waiting;
+		waiting += mailer->site[i].last.now[QUEUE_WAITING];
 	mailer->no_relay &= waiting > 0;
 	const bool stuck = mailer->no_relay || (mailer->relay_fails && waiting > 0);
 	if (stuck)
@@ -398,9 +434,9 @@ static void publish(const struct mailer *mailer)
 	metrics_put("mail_sent_total", mailer->taken);
 	metrics_put("mail_refused_total", mailer->refused);
 	for (size_t i = 0; i < mailer->cluster->share_count; i++)
-		if (mailer->visits.due[i] || mailer->site[i].last.waiting > 0)
+		if (mailer->visits.due[i] || mailer->site[i].last.now[QUEUE_WAITING] > 0)
 			metrics_put_site("mail_waiting", mailer->site[i].config->name,
-					 mailer->site[i].last.waiting);
+					 mailer->site[i].last.now[QUEUE_WAITING]);
 	metrics_publish();
 }
 

@@ -16,6 +16,14 @@
 #define SETTINGS   "/dev/fd/3"
 #define TEXT_BYTES 8192 /* fits a pipe that nobody reads yet */
 
+/*
+ * curl tries only one of the mechanisms that a relay offers, and prefers those that need a Kerberos
+ * ticket or a specially stored password. PLAIN and LOGIN work for each account, and TLS protects them.
+ */
+#define LOGINS_USUAL  "AUTH=PLAIN;AUTH=LOGIN"
+#define LOGINS_OTHER  "AUTH=CRAM-MD5;AUTH=DIGEST-MD5;AUTH=NTLM"
+#define NO_SUCH_LOGIN "curl: (67)" /* a refused login has the relay's response instead */
+
 /* Exit codes of curl(1). */
 enum { CURL_WEIRD_REPLY = 8, CURL_SEND_ERROR = 55, CURL_RECEIVE_ERROR = 56 };
 
@@ -28,7 +36,21 @@ static void quoted(FILE *to, const char *text)
 	}
 }
 
-void post_settings(const struct post *post, FILE *to)
+/*
+ * A password goes only to a relay that has proved its identity. Without one, smtp:// would send in
+ * plain text too, so any certificate is better than none (RFC 7435).
+ */
+static void tls_settings(const struct mail_relay *relay, FILE *to)
+{
+	if (relay->key) /* curl compares it in spite of `insecure` */
+		fprintf(to, "ssl-reqd\ninsecure\npinnedpubkey = \"%s\"\n", relay->key);
+	else if (relay->user || strncmp(relay->url, "smtps:", strlen("smtps:")) == 0)
+		fputs("ssl-reqd\n", to);
+	else
+		fputs("ssl\ninsecure\n", to);
+}
+
+void post_settings(const struct post *post, const char *logins, FILE *to)
 {
 	fputs("silent\n", to); /* first, or curl warns of what follows */
 	fprintf(to, "url = \"%s/%s\"\n", post->relay->url, post->site);
@@ -38,10 +60,9 @@ void post_settings(const struct post *post, FILE *to)
 		quoted(to, post->relay->user);
 		fputc(':', to);
 		quoted(to, post->password);
-		fputs("\"\n", to);
+		fprintf(to, "\"\nlogin-options = \"%s\"\n", logins);
 	}
-	/* A password goes to nobody who cannot prove his name. */
-	fputs(post->relay->user ? "ssl-reqd\n" : "ssl\n", to);
+	tls_settings(post->relay, to);
 	fputs("upload-file = \"-\"\ncrlf\nconnect-timeout = 20\nmax-time = 600\n"
 	      "dump-header = \"-\"\n" /* the relay's responses */
 	      "write-out = \"\\ncurl: (%{exitcode}) %{errormsg}\\n"
@@ -165,7 +186,7 @@ static pid_t start_curl(int message, int settings, int output)
 }
 
 /* A pipe that holds the settings; -1 with errno. */
-static int open_settings(const struct post *post)
+static int open_settings(const struct post *post, const char *logins)
 {
 	char text[TEXT_BYTES];
 	FILE *to = fmemopen(text, sizeof(text), "w");
@@ -173,7 +194,7 @@ static int open_settings(const struct post *post)
 
 	if (!to)
 		return -1;
-	post_settings(post, to);
+	post_settings(post, logins, to);
 	const long length = ftell(to);
 	if (fclose(to) != 0 || length >= (long)sizeof(text) - 1 || pipe2(ends, O_CLOEXEC) < 0)
 		return -1;
@@ -215,10 +236,10 @@ static enum posted await_curl(pid_t pid, int output, char response[POST_RESPONSE
 	return post_parse(exit_code, text, response);
 }
 
-enum posted post_send(const struct post *post, int message, size_t length,
-		      char response[POST_RESPONSE_BYTES])
+static enum posted run_curl(const struct post *post, const char *logins, int message, size_t length,
+			    char response[POST_RESPONSE_BYTES])
 {
-	const int settings = open_settings(post);
+	const int settings = open_settings(post, logins);
 	int text[2], output[2];
 	pid_t pid = -1;
 
@@ -237,4 +258,16 @@ enum posted post_send(const struct post *post, int message, size_t length,
 	const enum posted result = await_curl(pid, output[0], response);
 	close(output[0]);
 	return whole ? result : POST_LATER;
+}
+
+enum posted post_send(const struct post *post, int message, size_t length,
+		      char response[POST_RESPONSE_BYTES])
+{
+	const off_t start = lseek(message, 0, SEEK_CUR);
+	const enum posted result = run_curl(post, LOGINS_USUAL, message, length, response);
+
+	if (strncmp(response, NO_SUCH_LOGIN, strlen(NO_SUCH_LOGIN)) != 0 ||
+	    (length > 0 && lseek(message, start, SEEK_SET) < 0))
+		return result;
+	return run_curl(post, LOGINS_OTHER, message, length, response);
 }

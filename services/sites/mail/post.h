@@ -26,8 +26,9 @@ struct post {
 	const char *start; /* of the text, already clean; may be NULL */
 };
 
-/* What curl is told, besides what lies open to everybody in the list of processes. */
-void post_settings(const struct post *post, FILE *to);
+/* What curl is told, besides what lies open to everybody in the list of processes.
+ * `logins`: the SASL mechanisms that it may use, as its option login-options has them. */
+void post_settings(const struct post *post, const char *logins, FILE *to);
 /* What became of it, by curl's exit code and the relay's last response. */
 enum posted post_result(int exit_code, int response, bool text_sent);
 /*
@@ -44,7 +45,7 @@ bool post_is_about_message(const char *response);
  * *after_cr is false at the start of a message.
  */
 size_t post_clean(char *text, size_t length, bool *after_cr);
-/* Sends post->start, then `length` bytes from the offset of `message`. SIGPIPE must be ignored.
+/* Sends post->start, then `length` bytes from the offset of the file `message`. SIGPIPE must be ignored.
  * Exits if no process can be made. */
 enum posted post_send(const struct post *post, int message, size_t length,
 		      char response[POST_RESPONSE_BYTES]);

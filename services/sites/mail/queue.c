@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/sites/mail/bounce.h"
 #include "services/sites/mail/feature.h"
 #include "services/sites/mail/headers.h"
 #include "services/sites/mail/journal.h"
@@ -26,11 +27,11 @@
 #include "src/site/serving.h"
 #include "src/syntax/mail.h"
 
-#define TURN_MESSAGES	20
-#define TURN_MS		10000 /* no further message is begun after that */
-#define OVERDUE_S	3600
-#define KEPT_S		(3L * 24 * 3600)
-#define MESSAGE_MIB_MAX 64
+#define TURN_MESSAGES  20
+#define TURN_MS	       10000 /* no further message is begun after that */
+#define OVERDUE_S      3600
+#define KEPT_S	       (3L * 24 * 3600)
+#define BODY_BYTES_MAX (64L << 20) /* as in mail.php.in */
 
 /* The first of the messages that are due, in order. */
 struct batch {
@@ -38,7 +39,9 @@ struct batch {
 	uint64_t now_ms;
 	struct queue_entry message[TURN_MESSAGES];
 	size_t count, due;
-	uint32_t waiting, kept;
+	struct failure failure[TURN_MESSAGES];
+	size_t failures;
+	struct turn_report *report;
 	int folder;
 };
 
@@ -83,9 +86,8 @@ static void add_to_batch(void *owner, const struct queue_entry *entry)
 {
 	struct batch *batch = owner;
 
-	batch->kept += entry->refused;
-	batch->waiting += !entry->refused;
-	if (!entry->refused && is_due(batch->turn, entry->tried_ms, batch->now_ms))
+	batch->report->now[entry->state]++;
+	if (entry->state == QUEUE_WAITING && is_due(batch->turn, entry->tried_ms, batch->now_ms))
 		insert(batch, entry);
 }
 
@@ -95,7 +97,8 @@ static void requeue_if_recent(void *owner, const struct queue_entry *entry)
 	const struct batch *batch = owner;
 	struct stat st;
 
-	if (entry->refused && fstatat(batch->folder, entry->name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	if (entry->state == QUEUE_REFUSED &&
+	    fstatat(batch->folder, entry->name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
 	    st.st_ctime >= batch->turn->requeue_since && folder_requeue(batch->folder, entry) < 0)
 		log_warn("%s: rename a message in " QUEUE_FOLDER, batch->turn->site->name);
 }
@@ -103,15 +106,17 @@ static void requeue_if_recent(void *owner, const struct queue_entry *entry)
 /* Returns why it cannot be sent, or NULL. */
 static const char *load(int fd, struct message *message)
 {
-	const off_t length = folder_read_recipient(fd, message->to, &message->st);
+	const off_t length = fd < 0 ? -1 : folder_read_recipient(fd, message->to, &message->st);
 
 	if (length < 0) {
 		strcpy(message->to, "nobody");
-		return "expected a file with an address in its first line, then a message";
+		return fd < 0 ? "its file cannot be opened"
+			      : "expected a file with an address in its first line, then a message";
 	}
-	if (message->st.st_size > (off_t)MESSAGE_MIB_MAX << 20)
+	const bool has_headers = headers_read(&message->headers, fd, length);
+	if (length > BODY_BYTES_MAX + HEADERS_BYTES)
 		return "larger than 64 MiB";
-	return headers_read(&message->headers, fd, length) ? NULL : "its headers are too long";
+	return has_headers ? NULL : "its headers are too long";
 }
 
 static enum posted post_message(const struct turn *turn, int fd, struct message *message,
@@ -134,7 +139,7 @@ static enum posted post_message(const struct turn *turn, int fd, struct message 
 	return post_send(&post, fd, (size_t)message->headers.unread, response);
 }
 
-/* What the relay's response says beyond this message. A held message is deferred. */
+/* What the relay's response says beyond this message. A message that blocks its site is deferred. */
 static enum posted judge(const struct turn *turn, const struct message *message, enum posted result,
 			 struct turn_report *report)
 {
@@ -149,10 +154,10 @@ static enum posted judge(const struct turn *turn, const struct message *message,
 	report->failures += tried_ms < turn->started_ms;
 	report->overdue |= result == POST_LATER && tried_ms > 0 &&
 			   message->st.st_mtime < time(NULL) - OVERDUE_S;
-	report->held = (turn->relay_fails && report->taken == 0) ||
-		       (result == POST_REFUSED && report->refusals >= QUEUE_REFUSALS);
-	report->refusals += result == POST_REFUSED && !report->held;
-	return report->held ? POST_LATER : result;
+	report->blocked = (turn->relay_fails && report->taken == 0) ||
+			  (result == POST_REFUSED && report->refusals >= QUEUE_REFUSALS);
+	report->refusals += result == POST_REFUSED && !report->blocked;
+	return report->blocked ? POST_LATER : result;
 }
 
 /* The site's own words come last, so that they cannot pass for the others. */
@@ -172,8 +177,17 @@ static void add_to_journal(const struct turn *turn, const struct message *messag
 		log_warn("%s: write its mail log", turn->site->name);
 }
 
+static void describe(const struct message *message, const char *why, struct failure *failure)
+{
+	snprintf(failure->to, sizeof(failure->to), "%s", message->to);
+	headers_get(&message->headers, "From", failure->from, sizeof(failure->from));
+	headers_get(&message->headers, "Subject", failure->subject, sizeof(failure->subject));
+	snprintf(failure->why, sizeof(failure->why), "%s", why);
+}
+
+/* `fd` may be -1. Fills in `failure` for POST_REFUSED. */
 static enum posted send_file(const struct turn *turn, int fd, const struct queue_entry *entry,
-			     struct turn_report *report)
+			     struct failure *failure, struct turn_report *report)
 {
 	static struct message message;
 	enum posted result = POST_REFUSED;
@@ -190,7 +204,7 @@ static enum posted send_file(const struct turn *turn, int fd, const struct queue
 	if (result == POSTED) {
 		outcome = "taken";
 	} else if (result != POST_REFUSED && message.st.st_mtime > time(NULL) - KEPT_S) {
-		outcome = report->held ? "held" : "not taken now";
+		outcome = "not taken now";
 	} else if (result != POST_REFUSED) {
 		outcome = "given up";
 		result = POST_REFUSED;
@@ -199,73 +213,121 @@ static enum posted send_file(const struct turn *turn, int fd, const struct queue
 		 isdigit((unsigned char)*why) ? "the relay responded with " : "", why);
 	if (result == POSTED || result == POST_REFUSED)
 		add_to_journal(turn, &message, outcome, why);
+	if (result == POST_REFUSED)
+		describe(&message, why, failure);
 	return result;
+}
+
+/* False: it stays as it is, or the site has removed it. */
+static bool set_state(const struct batch *batch, struct queue_entry *entry, enum queue_state state,
+		      uint64_t tried_ms)
+{
+	const enum queue_state before = entry->state;
+
+	if (folder_set_state(batch->folder, entry, state, tried_ms) == 0) {
+		batch->report->now[before]--;
+		batch->report->now[state]++;
+		return true;
+	}
+	if (errno != ENOENT) {
+		batch->report->failed = true;
+		log_warn("%s: rename a message in " QUEUE_FOLDER, batch->turn->site->name);
+	}
+	return false;
 }
 
 /*
  * The attempt is noted in the name first. So a message that breaks the relay off goes behind the
  * others, and one that could not be removed afterwards is not sent again and again.
  */
-static void attempt(const struct turn *turn, int folder, const struct queue_entry *message,
-		    struct turn_report *report)
+static void attempt(struct batch *batch, const struct queue_entry *message)
 {
-	char tried[NAME_MAX + 1], refused[NAME_MAX + 1];
+	struct turn_report *report = batch->report;
+	struct failure *failure = &batch->failure[batch->failures];
+	struct queue_entry tried = *message;
 
-	snprintf(tried, sizeof(tried), "%.*s" QUEUE_TRIED "%llu" QUEUE_WAITING, message->id_bytes,
-		 message->name, (unsigned long long)clock_now_ms(CLOCK_REALTIME));
-	snprintf(refused, sizeof(refused), "%.*s" QUEUE_REFUSED, message->id_bytes, message->name);
-	if (renameat(folder, message->name, folder, tried) < 0) {
-		report->failed = errno != ENOENT;
-		if (report->failed)
-			log_warn("%s: rename a message in " QUEUE_FOLDER, turn->site->name);
+	if (!set_state(batch, &tried, QUEUE_WAITING, clock_now_ms(CLOCK_REALTIME)))
 		return;
-	}
-	const int fd = served_open(folder, tried, 0);
+	const int fd = served_open(batch->folder, tried.name, 0);
 	if (fd < 0)
-		log_warn("%s: open a message", turn->site->name);
-	const enum posted result = fd < 0 ? POST_LATER : send_file(turn, fd, message, report);
+		log_warn("%s: open a message", batch->turn->site->name);
+	const enum posted result = send_file(batch->turn, fd, message, failure, report);
 	if (fd >= 0)
 		close(fd);
 	report->taken += result == POSTED;
 	report->refused += result == POST_REFUSED;
 	report->deferred += result == POST_LATER;
-	if (result != POSTED && result != POST_REFUSED)
-		return;
-	report->waiting--;
-	report->kept += result == POST_REFUSED;
-	if (result == POSTED || renameat(folder, tried, folder, refused) < 0)
-		unlinkat(folder, tried, 0);
+	if (result == POSTED) {
+		report->now[QUEUE_WAITING]--;
+		unlinkat(batch->folder, tried.name, 0);
+	} else if (result == POST_REFUSED && set_state(batch, &tried, QUEUE_REFUSED, 0)) {
+		failure->entry = tried;
+		batch->failures++;
+	}
+}
+
+/* It is tried once. Whatever goes wrong, the messages stay refused, which is an alarm. */
+static void bounce(struct batch *batch)
+{
+	static struct buffer text;
+	const struct turn *turn = batch->turn;
+	const char *site = turn->site->name, *address = mail_site(turn->site)->from;
+	char response[POST_RESPONSE_BYTES];
+
+	bounce_print(turn->site, batch->failure, batch->failures, clock_now_us(CLOCK_REALTIME),
+		     buffer_begin(&text));
+	buffer_end(&text);
+	/* Not the null sender: a relay with a login refuses senders that it does not know. */
+	const struct post post = {
+		mail_relay(turn->cluster), turn->password, site, address, address, text.text};
+	const bool taken = post_send(&post, -1, 0, response) == POSTED;
+	const char *outcome = taken ? "taken" : "not taken";
+	batch->report->bounces++;
+	log_info("%s: bounce to %s: %s: %s", site, address, outcome, response);
+	if (journal_add(turn->journal, "bounce %s to %s: %s", outcome, address, response) < 0)
+		log_warn("%s: write its mail log", site);
+	for (size_t i = 0; taken && i < batch->failures; i++)
+		set_state(batch, &batch->failure[i].entry, QUEUE_BOUNCED, 0);
 }
 
 /* The address may leave meanwhile: the rest is for the next node to send. */
+static bool may_send(const struct turn *turn, const struct turn_report *report)
+{
+	return !report->no_relay && serving_is(turn->site->address->name, NULL) &&
+	       !quarantine_has(turn->site->name);
+}
+
 static bool may_go_on(const struct turn *turn, const struct turn_report *report)
 {
 	struct pollfd stop = {.fd = turn->stop, .events = POLLIN};
 
-	return !report->no_relay && !report->held && !report->failed && poll(&stop, 1, 0) == 0 &&
-	       serving_is(turn->site->address->name, NULL) && !quarantine_has(turn->site->name);
+	return !report->blocked && !report->failed && poll(&stop, 1, 0) == 0 &&
+	       may_send(turn, report);
 }
 
 struct turn_report queue_run(const struct turn *turn, int folder)
 {
-	struct batch batch = {
-		.turn = turn, .now_ms = clock_now_ms(CLOCK_REALTIME), .folder = folder};
+	struct turn_report report = {.refusals = turn->refusals};
+	struct batch batch = {.turn = turn,
+			      .now_ms = clock_now_ms(CLOCK_REALTIME),
+			      .report = &report,
+			      .folder = folder};
 	size_t done = 0;
 
 	if (turn->requeue_since)
 		folder_walk(folder, requeue_if_recent, &batch);
 	const long files = folder_walk(folder, add_to_batch, &batch);
-	struct turn_report report = {.waiting = batch.waiting,
-				     .kept = batch.kept,
-				     .refusals = turn->refusals,
-				     .overfull = files > QUEUE_FILES_MAX,
-				     .failed = files < 0};
+	report.overfull = files > QUEUE_FILES_MAX;
+	report.failed = files < 0;
 	if (report.failed)
 		log_warn("%s: read " QUEUE_FOLDER, turn->site->name);
 	const uint64_t end_ms = loop_now_ms() + TURN_MS;
 	while (done < batch.count && done < turn->attempts && loop_now_ms() < end_ms &&
 	       may_go_on(turn, &report))
-		attempt(turn, folder, &batch.message[done++], &report);
+		attempt(&batch, &batch.message[done++]);
 	report.more = done < batch.due;
+	if (batch.failures > 0 && turn->may_bounce &&
+	    report.taken + report.refused < turn->attempts && may_send(turn, &report))
+		bounce(&batch);
 	return report;
 }

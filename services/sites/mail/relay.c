@@ -1,6 +1,7 @@
 #include "services/sites/mail/relay.h"
 
 #include <arpa/inet.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "src/syntax/host.h"
@@ -49,4 +50,18 @@ bool value_mail_relay(struct arena *arena, const struct place *place, const char
 		return false;
 	out->url = arena_printf(arena, "%s%s:%d", tls ? sealed : plain, host, (int)port);
 	return out->url || place_wrong(place, "out of memory");
+}
+
+bool value_mail_relay_key(struct arena *arena, const struct place *place, const char *text,
+			  struct mail_relay *out)
+{
+	uint8_t digest[crypto_hash_sha256_BYTES];
+	size_t bytes = 0;
+
+	if (sodium_base642bin(digest, sizeof(digest), text, strlen(text), NULL, &bytes, NULL,
+			      sodium_base64_VARIANT_ORIGINAL) < 0 ||
+	    bytes != sizeof(digest))
+		return place_expected(place, text, "a SHA-256 digest in base64");
+	out->key = arena_printf(arena, "sha256//%s", text);
+	return out->key || place_wrong(place, "out of memory");
 }
