@@ -99,14 +99,16 @@ class Runbook:
 
     def clean(self) -> None:
         """In both ways: the restore would leave nothing to delete."""
+        assert "sess_" in self.do(f"files list {SITE} /.sessions")
         self.type("/.user.ini")
+        assert "sess_" not in self.do(f"files list {SITE} /.sessions")
         assert self.do(f"files diff {SITE} --as-of {self.backup_time} | sort").split() == ["added", "/rounds", "changed", "/about.txt"]
         self.type(" restore ")
         assert self.do(f"files diff {SITE} --as-of {self.backup_time}") == "" and self.get("/")[0] == 503
-        assert "ann@" in self.do(f"mail queue {SITE}") and "sess_" in self.do(f"files list {SITE} /.sessions")
+        assert re.search(" held .* to ann@", self.do(f"mail queue {SITE}"))
         self.write("update", {"upload.php": HOLE + "echo 'updated';"})
-        self.type("/.sessions")
-        assert "ann@" not in self.do(f"mail queue {SITE}") and "sess_" not in self.do(f"files list {SITE} /.sessions")
+        self.type(" fill ")
+        assert "ann@" not in self.do(f"mail queue {SITE}")
 
     def resume(self) -> None:
         (self.home / "keys").write_text(self.keys)

@@ -39,7 +39,7 @@ class Hosting(ProcessCluster):
         found = {}
         for path in (self.data / site).rglob("*"):
             name, st = str(path.relative_to(self.data / site)), path.lstat()
-            if name.split("/")[0] not in (".sessions", ".database", ".logs"):
+            if name.split("/")[0] not in (".sessions", ".mail", ".database", ".logs"):
                 content = os.readlink(path) if path.is_symlink() else (path.read_bytes(), st.st_mtime) if path.is_file() else None
                 found[name] = oct(st.st_mode), st.st_uid, st.st_gid, content
         return found, self.sql(f"USE {site.replace('.', '_')}; SHOW TABLES; SELECT * FROM posts")

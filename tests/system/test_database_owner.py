@@ -4,6 +4,7 @@ import contextlib
 import gzip
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import threading
@@ -115,6 +116,20 @@ def test_nothing_is_loaded_if_the_copy_does_not_load(h):
     h.ask(SITE, "CREATE TABLE odd (a ENUM('', 'b') UNIQUE); INSERT IGNORE INTO odd VALUES (''), ('no member')")
     assert "a copy of the present database has failed" in h.owner(1, "DROP TABLE t", "load")
     assert "today" in h.owner(0, "", "dump")
+
+
+def test_a_load_ends_the_sessions_from_before_and_those_that_begin_meanwhile(h):
+    folder = pathlib.Path(f"/proc/{h.php.main_pid()}/root/srv/{SITE}/.sessions")
+    folder.mkdir(exist_ok=True)
+    shutil.chown(folder, folder.parent.stat().st_uid)
+    (folder / "sess_before").touch()
+    with h.command(f"DROP TABLE t; DO SLEEP(600 * {LIVE})", "load") as load:
+        sleeper = h.sleeper()
+        assert not (folder / "sess_before").exists()
+        (folder / "sess_meanwhile").touch()
+        h.as_root(f"KILL QUERY {sleeper}")
+        said = load.communicate(timeout=240)[0]
+    assert "sessions ended: 1" in said and not list(folder.iterdir()), said
 
 
 def test_a_load_that_fails_half_way_is_undone_and_loses_no_order(h):

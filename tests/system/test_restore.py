@@ -6,6 +6,7 @@ import gzip
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import time
 
@@ -102,6 +103,39 @@ def test_a_trigger_that_names_a_dropped_column_costs_no_table(shop):
     assert shop.settled()[1] == ["a", "posts", "today"]
     shop.restore("--back")
     assert shop.settled()[1] == ["a", "posts", "today", "newest"]
+
+
+@pytest.mark.parametrize("words, ends, holds", [([], True, True), (["--database"], True, False), (["--path=/file0"], False, False)])
+def test_a_restore_ends_the_sessions_and_holds_the_mail(shop, words, ends, holds):
+    """A cookie from before opened the account of the next new customer, and the spam of a removed script was sent."""
+    top, files = shop.data / A, {".sessions/sess_1": "id|i:1;", ".sessions/a/ci_session2": "", ".mail/1.mail": "", ".mail/2.try-5.mail": ""}
+    for options in ([shop.as_of, *words], ["--back"]):
+        shutil.rmtree(top / ".mail", ignore_errors=True)
+        shop.put(A, files | {".mail/3.refused": "", ".sessions/included-files": ""})
+        said = shop.restore(*options)
+        assert ("sessions ended: 2" in said, "waiting messages held: 2" in said) == (ends, holds), said
+        assert [(top / path).exists() for path in files] == [not ends] * 2 + [not holds] * 2
+        assert len(list(top.glob(".mail/[12].held"))) == 2 * holds
+        assert all((top / path).exists() for path in (".mail/3.refused", ".sessions/a", ".sessions/included-files"))
+        shop.settled()
+
+
+def test_a_site_cannot_lead_the_end_of_its_sessions_to_its_neighbour(shop):
+    shop.put(B, {".sessions/sess_1": "", ".mail/1.mail": ""})
+    shutil.rmtree(shop.data / A / ".mail", ignore_errors=True)
+    (shop.data / A / ".mail").symlink_to(f"../{B}/.mail")
+    (shop.data / A / ".sessions/link").symlink_to(f"../../{B}/.sessions")
+    shop.restore(shop.as_of)
+    assert (shop.data / B / ".sessions/sess_1").exists() and (shop.data / B / ".mail/1.mail").exists()
+    (shop.data / A / ".mail").unlink()
+
+
+def test_an_operators_load_ends_the_sessions_unless_it_only_changes_rows(shop):
+    session, operator = shop.data / A / ".sessions/sess_1", ["setpriv", "--groups=804", "--bounding-set=-all,+kill,+dac_read_search"]
+    for sql, words, stays in (("UPDATE posts SET title = 'new'", [], True), ("TRUNCATE posts", [], False), ("", ["--back"], False)):
+        shop.put(A, {".sessions/sess_1": "id|i:1;"})
+        subprocess.run(shop.inside(shop.active(), *operator, "/init", "database", "load", A, *words), input=sql, text=True, check=True)
+        assert session.exists() == stays
 
 
 def test_a_float_keeps_all_its_digits(shop):

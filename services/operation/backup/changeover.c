@@ -16,10 +16,12 @@
 #include "services/operation/backup/suspend.h"
 #include "services/operation/backup/task.h"
 #include "services/sites/database/scratch.h"
+#include "services/sites/mail/folder.h"
 #include "services/storage/scrub/walk.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/served.h"
+#include "src/site/sessions.h"
 #include "src/syntax/values.h"
 
 #define JOURNAL	 "journal"
@@ -257,6 +259,34 @@ static void install_files(struct changeover *c, uid_t user)
 		fatal("set the mode of the site's directory");
 }
 
+/* Here and below: a damaged folder (EIO) must not prevent the restore. */
+static void end_sessions(const char *site)
+{
+	const long count = sessions_end(task_open(task_text(DATA "/%s", site)));
+
+	if (count < 0 && errno != EIO)
+		fatal("end the sessions of %s", site);
+	if (count < 0)
+		log_warn("end the sessions of %s", site);
+	if (count > 0)
+		log_info("sessions ended: %ld", count);
+}
+
+/* It may be spam, or confirm orders that are gone. */
+static void hold_mail(const char *site)
+{
+	const long count = folder_hold(task_open(DATA), site);
+
+	if (count < 0 && errno != EIO)
+		fatal("hold the waiting mail of %s", site);
+	if (count < 0)
+		log_warn("hold the waiting mail of %s", site);
+	if (count > 0)
+		log_warnx("waiting messages held: %ld; see `mail queue %s`, then `mail resend` or "
+			  "`mail delete`",
+			  count, site);
+}
+
 static bool prove(const char *site, const char *dump, bool force)
 {
 	return force ? site_database_prove_forced(site, dump) : site_database_prove(site, dump);
@@ -316,6 +346,11 @@ void changeover_install(const struct cluster_share *site, const struct request *
 	}
 	if (c.place >= 0)
 		install_files(&c, site->user);
+	const bool whole = c.place >= 0 && !*task_read(in_state(&c, "path"));
+	if (database || whole)
+		end_sessions(c.site);
+	if (whole)
+		hold_mail(c.site);
 	begin_step(&c, STEP_DONE);
 	finish(&c);
 	clean();

@@ -18,6 +18,8 @@
  * 3. An old dump is removed only when the database has all of it, or when it has expired.
  * 4. The disks are synced before and after each change of the journal.
  * 5. While the database is neither the old nor the new one, the journal and the suspension stay.
+ * 6. Before the last step, a new database or whole directory ends the sessions, and a whole
+ *    directory holds the waiting mail. No undo reverts that.
  */
 #ifndef SUPERVISOR_SERVICES_BACKUP_CHANGEOVER_H
 #define SUPERVISOR_SERVICES_BACKUP_CHANGEOVER_H

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "services/operation/move/identity.h"
+#include "services/sites/share-files/feature.h"
 #include "services/web/lighttpd/feature.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
@@ -99,6 +100,8 @@ static void resolve(struct parser *parser)
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const char *conflict = find_conflict(cluster, &cluster->share[i]);
+		files_site(&cluster->share[i])->brings_sessions =
+			move_is_arriving(&cluster->share[i]);
 		if (conflict)
 			config_report_add(parser->report, parser->file,
 					  parser->entry_line[SECTION_SHARE][i], "site %s: %s",

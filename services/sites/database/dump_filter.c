@@ -265,6 +265,7 @@ static bool note_statement(struct dump_filter *filter, struct sql_reader *sql)
 		return false;
 	}
 	note_frame(filter, sql);
+	filter->replaces |= sql_is(sql, sql->first, "create drop rename truncate delete replace");
 	if (sql_is(sql, sql->first, "create"))
 		note_created(filter, sql);
 	/* Under another delimiter, `USE a; DROP ...` is one statement, which would be lost whole. */

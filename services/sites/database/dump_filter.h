@@ -37,6 +37,7 @@ struct dump_filter {
 	char *created;		  /* names that the dump creates, each between two NULs */
 	size_t created_bytes;
 	bool has_statement, php_my_admin, is_own, has_sequence;
+	bool replaces;	 /* tables or rows, whose numbers may then mean something else */
 	char *checksums; /* those lines; NULL: it has none */
 	size_t checksums_bytes;
 	const char *missing; /* the end that the dump's beginning has announced */

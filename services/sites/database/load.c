@@ -1,6 +1,7 @@
 #include "services/sites/database/load.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,6 +14,7 @@
 #include "services/sites/database/seize.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
+#include "src/site/sessions.h"
 #include "src/syntax/moment.h"
 
 #define PRIVILEGES_S 120 /* in which database-limits@ must see that a database is empty */
@@ -255,6 +257,18 @@ static void recover(struct load *load)
 	name_way_back(load->request, "this load", load->second.time);
 }
 
+static bool end_sessions(const struct load_request *request)
+{
+	const long count =
+		request->database.host ? sessions_end(AT_FDCWD) : sessions_ask_end(request->site);
+
+	if (count < 0)
+		log_warn("end the sessions of %s", request->site);
+	if (count > 0)
+		log_info("sessions ended: %ld", count);
+	return count >= 0;
+}
+
 static int run(struct load *load)
 {
 	char pinned[PATH_MAX];
@@ -264,14 +278,19 @@ static int run(struct load *load)
 		seize_drop_damaged_definitions(&load->request->database);
 	if (!run_live(load, &load->input, 0)) {
 		recover(load);
+		if (load->input.connected)
+			end_sessions(load->request);
 		return -1;
 	}
+	const bool ended = !load->input.filter.replaces || end_sessions(load->request);
 	while (find_unfinished(load, COPY_LATEST, pinned) && copy_unpin(pinned) == 0)
 		;
 	if (load->first.time)
 		prove_second(load);
 	copy_remove(load->copies, "*", time(NULL) - COPY_KEPT_S);
-	return 0;
+	if (!ended)
+		log_warnx("the file is loaded, but an old session may open another user's account");
+	return ended ? 0 : -1;
 }
 
 bool load_take_back(struct load_request *request, bool back, const char *as_of)
@@ -293,6 +312,7 @@ int load_database(const struct load_request *request)
 		 request->extra ? COPY_OF_SITE : "", request->site);
 	if (find_database(&load) && check(&load) && (request->force || rehearse(&load)) &&
 	    save_copy(&load, &load.second) &&
+	    (!load.input.filter.replaces || end_sessions(request) || request->force) &&
 	    (!load.second.time || (pin = copy_pin(load.copies, load.second.path)) >= 0))
 		result = run(&load);
 	else

@@ -8,6 +8,9 @@
  *  5. The second copy is tried too. Only then is the first one removed.
  *  6. If step 4 has failed, what it has left is saved, and the second copy is loaded.
  *
+ * A file that replaces tables or rows ends the site's sessions: before step 4, and again at the end,
+ * because the site stays online. So does a load that has failed in step 4.
+ *
  * The node may die. So the command that goes back is printed before step 4, and the copy is pinned
  * until the database is whole. Each later load names a pinned copy, and an operator's raises an alarm.
  */

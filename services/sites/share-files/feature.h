@@ -7,7 +7,8 @@
 extern const struct feature share_files_feature;
 
 struct files_site {
-	const char *seed; /* NULL, or the directory that a new site starts as a copy of */
+	const char *seed;     /* NULL, or the directory that a new site starts as a copy of */
+	bool brings_sessions; /* they arrive with its databases; set by services/operation/move */
 };
 
 static inline struct files_site *files_site(const struct cluster_share *site)

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/complete.h"
+#include "services/sites/share-files/end_sessions.h"
 #include "services/sites/share-files/feature.h"
 #include "services/sites/share-files/make.h"
 #include "services/sites/share-files/seed.h"
@@ -173,6 +174,8 @@ static int serve_request(const struct keeper *keeper, int client, uint32_t kind)
 		return sweep_serve(client, keeper->directory);
 	if (kind == SHARE_FILES_MAKE)
 		return make_serve(client, keeper->directory, keeper->group);
+	if (kind == SHARE_FILES_END_SESSIONS)
+		return end_sessions_serve(client, keeper->directory);
 	log_warnx("a client has sent no request");
 	return 1;
 }

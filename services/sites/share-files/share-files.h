@@ -4,12 +4,7 @@
 
 #include <sys/types.h>
 
-/* Its listening socket (share-files.service). Whoever connects and says nothing has it look for
- * seeds that are due. */
-#define SHARE_FILES_SOCKET "/run/share-files"
-
-/* What a client wants: the first four bytes that it sends. */
-enum { SHARE_FILES_FILL = 1, SHARE_FILES_SWEEP = 2, SHARE_FILES_MAKE = 3 };
+#include "src/site/files_socket.h"
 
 /* A connection to it. -1 with errno: nobody is there. */
 int share_files_connect(void);
