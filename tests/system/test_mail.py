@@ -338,6 +338,20 @@ def test_held_mail_is_an_alarm_until_it_is_released(tmp_path):
             assert recipients(tmp_path) == ["new", "order"] and not alarms(s) and "~alarm" not in shell(s, "ls /srv/.mail-counts")
 
 
+@needs_relay
+def test_the_alarm_of_a_resting_site_is_the_first_after_a_takeover(tmp_path):
+    """The service looks at a few resting sites at a time, the last first. So b.example's message would leave before a.example's turn."""
+    rests = "idle-stop = 10m"
+    others = "".join(f"[share s{i}.example]\naddress = nfs-a\nuser = {2000 + i}\nport = {9100 + i}\n{rests}\n" for i in range(300))
+    with data_node({"a": ["typo"], "b": ["late"]}, a=rests, b=rests, end=others) as s, relay(s, tmp_path):
+        shell(s, "mkdir -p /run/collector /srv/.mail-counts; touch /srv/.mail-counts/a.example~alarm")
+        shell(s, "cd /srv/a.example/.mail; mv 000.mail 000.refused")
+        s.ctl("restart", "mail")
+        with serve(s, "nfs-a"):
+            wait_for("the alarm", lambda: "a.example has undelivered mail" in alarms(s))
+            assert queued(s)[1] == (1, 0) and not listed(s, "list", "b.example")[0]["response"]
+
+
 def key_digest(key):
     public = subprocess.check_output(["openssl", "pkey", "-in", key, "-pubout", "-outform", "der"])
     return base64.b64encode(hashlib.sha256(public).digest()).decode()
