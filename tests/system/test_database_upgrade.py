@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 import lease_cluster
+import random_tables
 from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Supervised, shipped_service, wait_for
 from test_database_limits import CLUSTER
 from test_members import keygen
@@ -206,6 +207,10 @@ def test_pages_are_served_throughout():
         note.write_text(present)
         cluster.assert_old()
 
+        sql, tables = random_tables.create(0, cluster.ask("SELECT CHARACTER_SET_NAME FROM information_schema.CHARACTER_SETS ORDER BY 1"))
+        cluster.ask(f"CREATE DATABASE odd; USE odd; {sql.replace('VECTOR(2)', 'BLOB')} SET sql_mode = ORACLE;"
+                    "EXECUTE IMMEDIATE 'CREATE PACKAGE p AS FUNCTION f RETURN INT; END'; SET sql_mode = '';"
+                    "CREATE TABLE history (n INT) WITH SYSTEM VERSIONING; INSERT INTO history VALUES (1); UPDATE history SET n = 2")
         upgrade, pages = pool.submit(cluster.upgrade, "--yes"), 0
         while not upgrade.done():
             assert cluster.page("INSERT INTO orders VALUES ('page'); DO SLEEP(0.1); SELECT * FROM seen") == ["2", "7"]
@@ -217,8 +222,12 @@ def test_pages_are_served_throughout():
         dump, = cluster.directory.glob(".before-upgrade-*/shop.sql.gz")
         assert b"('old')" in gzip.decompress(dump.read_bytes())
         cluster.ask("CREATE DATABASE copy", "data2")
-        loaded = cluster.run("data2", "sh", "-c", f"gzip -dc {dump} | {' '.join(CLIENT)} --socket=/run/mariadb.sock copy")
-        assert cluster.ask("SELECT n FROM copy.history; SELECT COUNT(*) FROM copy.history FOR SYSTEM_TIME ALL", "data2") == ["2", "2"], loaded.stderr
+        odd = dump.with_name("odd.sql.gz")
+        assert not cluster.run("data2", "sh", "-c", f"gzip -dc {odd} | {' '.join(CLIENT)} --socket=/run/mariadb.sock copy").stderr
+        checksums = cluster.run("data2", BINARY, "database", "checksum", "copy").stdout.encode().splitlines()
+        assert sorted(checksums) == sorted(re.findall(b"(?m)^-- Checksum .*", gzip.decompress(odd.read_bytes()))), "they hold for the new server"
+        old, new = (cluster.ask(f"USE {name}; CHECKSUM TABLE {', '.join(tables)}, history", "data2")[1::2] for name in ("odd", "copy"))
+        assert old == new
         assert "nothing to upgrade" in cluster.upgrade(node="data2").stdout
         assert not (cluster.place / "upgrade/first.sql").exists(), "a table's name has broken the rebuild"
 

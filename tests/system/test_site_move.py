@@ -294,7 +294,7 @@ def test_a_column_that_arrives_changed_stops_the_move(pair):
     site = "votes.example"
 
     def sql(cluster, statements):
-        node = next(name for name in ("data1", "data2") if cluster.do(name, "database", code=None).returncode == 0)
+        node = next(lease["holder"] for lease in cluster.ask("data1", "lease") if lease["name"] == "db")
         client = cluster.inside(node, "mariadb", "--no-defaults", "--skip-ssl", "--socket=/run/mariadb.sock", "-N", "votes_example", "-e", statements)
         return subprocess.check_output(client, text=True).strip()
 

@@ -124,7 +124,9 @@ static bool matches_checksums(const struct database *scratch, const struct load_
 		file->filter.checksums ? dump_compare(scratch, file->filter.checksums) : 0;
 
 	if (differing > 0 && !file->may_differ)
-		log_warnx("the loaded copy differs in %ld of its columns", differing);
+		log_warnx("the loaded copy differs in %ld of its columns; a restore or a load "
+			  "accepts that with --force",
+			  differing);
 	return differing == 0 || file->may_differ;
 }
 
