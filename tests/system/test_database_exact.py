@@ -86,7 +86,7 @@ def test_a_trial_names_a_column_that_differs(empty):
 
 
 @contextlib.contextmanager
-def dump_within(server, table):
+def dump_within(server, table, code=0):
     """The dump waits for its reader. Yields a function that reads all of it."""
     with subprocess.Popen([*inside(server), BINARY, "database", "dump", A], env=server.environment, stdout=subprocess.PIPE) as process:
         lines = [process.stdout.readline()]
@@ -94,7 +94,7 @@ def dump_within(server, table):
             lines.append(process.stdout.readline())
             assert lines[-1]
         yield lambda: b"".join(lines) + process.stdout.read()
-    assert process.returncode == 0
+    assert process.returncode == code
 
 
 @pytest.mark.parametrize("change", ["TRUNCATE {}", "ALTER TABLE {} ADD x INT, ALGORITHM = COPY", "RENAME TABLE {0} TO {0}_old", "DROP TABLE {}"])
@@ -111,6 +111,14 @@ def test_a_change_of_another_table_costs_no_dump(empty, change):
     assert page.wait() == 0 and load(empty, copy)[::2] == (0, "")
     assert empty.ask(A, "SELECT COUNT(*) FROM visits, page_cache") == "2500"
     assert sorted(re.findall(b"(?m)^-- Checksum .*", copy)) == before
+
+
+@pytest.mark.parametrize("what", ["QUERY", "CONNECTION"])
+def test_a_dump_that_is_killed_between_two_rows_fails(empty, what):
+    empty.ask(A, "CREATE TABLE orders SELECT REPEAT('x', 1000) FROM seq_1_to_5000")
+    with dump_within(empty, "orders", code=1) as read:
+        as_root(empty, f"KILL {what} " + as_root(empty, "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE '%FROM `orders`'"))
+        assert b"Dump completed" not in read()
 
 
 def test_tables_that_come_and_go_cost_no_dump(empty):

@@ -190,6 +190,7 @@ def test_a_lost_database_is_an_alarm_and_its_last_copy_stays(h, loss, how):
     wait_for("the alarm", lambda: f"the backup of {A} lacks files or a database" in h.run("why"))
     *earlier, good, lacking = h.backups(A)
     assert (good["lacks_database"], lacking["lacks_database"]) == (False, True)
+    assert "lacking:shop_wp" in h.restic("snapshots", lacking["id"], site=A), "a later loss of another one must begin a new group"
 
     h.restic("forget", *(row["id"] for row in earlier), site=A)
     h.restic("rewrite", "--forget", "--new-time=2020-01-15 12:00:00", good["id"], site=A)

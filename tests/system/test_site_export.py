@@ -81,7 +81,9 @@ def test_an_edited_export_gets_nothing_of_the_cluster(pair):
 
 def test_another_cluster_serves_the_imported_site_alike(pair):
     one, two = pair
-    [report] = imports(two, "shop.tgz", "--force")
+    one.type("mkdir edited; cd edited; tar -xf ../shop.tgz; sed -i '/^-- Checksum .*`t`.`a`/s/m /m 0/' */database.sql; tar -cf ../edited.tar *")
+    [report] = imports(two, "edited.tar", "--force")
+    assert re.findall(r"the column (\S+) of (\S+) differs", two.messages) == [("`t`.`a`", "database.sql")]
     assert report["pages"] == {SITE: "200"} and not report["not_moved"]
     assert one.ask("data1", "database", "access", SITE)["password"] != two.ask("data1", "database", "access", SITE)["password"]
     wait_for("its other name", lambda: two.get("store.example") == (200, "Müller latin1 extra"))
