@@ -26,6 +26,23 @@ USERS = {"a.example": 1001, "b.example": 1002}
 KEY = secrets.token_bytes(32)
 SOCKET = "/run/mariadb.sock"
 GRANTED = bytes(64)  # struct dlm_lock_result
+CLUSTER = """cluster = c
+voters = data1
+database = db
+[node data1]
+role = data
+address = 10.0.0.1/24
+key = none
+disk = serial:data
+[address nfs]
+address = 10.0.0.11/24
+role = data
+prefer = data1
+[address db]
+address = 10.0.0.12/24
+role = data
+prefer = data1
+"""
 # As the supervising process does it: the socket is there first. It has its place below /run: here in a mount namespace.
 LISTEN = """
 import os, socket, subprocess, sys
@@ -89,6 +106,7 @@ class Databases:
             os.chown(self.shares / site, USERS[site], 33)
         pair = subprocess.run([BINARY, "keygen"], capture_output=True, text=True, check=True).stdout.splitlines()
         (where / "node.conf").write_text(f"name = data1\n{pair[0]}\ndatabase-key = {base64.b64encode(KEY).decode()}\n")
+        (where / "cluster.conf").write_text(CLUSTER)
         self.environment = {**os.environ, "SUPERVISOR_CONFIG": str(where), "SUPERVISOR_NODE": "data1"}
 
     def start(self, name, *command, gate=()):

@@ -11,7 +11,7 @@ import threading
 import pytest
 
 from supervised import BINARY, wait_for
-from test_database import SOCKET, Databases, pytestmark  # noqa: F401
+from test_database import CLUSTER, SOCKET, Databases, pytestmark  # noqa: F401
 
 DISK_MIB = 640
 GOOD, OLD = "a.example", "b.example"
@@ -24,23 +24,6 @@ KEYS = {
     "snapshot.example": "database-size = 16M", "small.example": "database-size = 16M",
     "memory.example": "database-memory = 32M", "slow.example": "database-time = 2s", "sort.example": "database-size = 1G",
 }
-CLUSTER = """cluster = c
-voters = data1
-database = db
-[node data1]
-role = data
-address = 10.0.0.1/24
-key = none
-disk = serial:data
-[address nfs]
-address = 10.0.0.11/24
-role = data
-prefer = data1
-[address db]
-address = 10.0.0.12/24
-role = data
-prefer = data1
-"""
 
 
 def was_killed(said):

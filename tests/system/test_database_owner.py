@@ -13,8 +13,7 @@ import pytest
 
 import test_sandbox
 from supervised import BINARY, wait_for
-from test_database import SOCKET, Databases, password
-from test_database_limits import CLUSTER
+from test_database import CLUSTER, SOCKET, Databases, password
 from test_https import of
 from test_transfer import Customers, needs_ssh
 

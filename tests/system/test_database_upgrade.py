@@ -12,7 +12,7 @@ import pytest
 import lease_cluster
 import random_tables
 from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Supervised, shipped_service, wait_for
-from test_database_limits import CLUSTER
+from test_database import CLUSTER
 from test_members import keygen
 from test_sandbox import NOTHING, without
 from unpacked import CACHE, Debs, needs_programs
