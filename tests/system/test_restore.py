@@ -138,6 +138,20 @@ def test_an_operators_load_ends_the_sessions_unless_it_only_changes_rows(shop):
         assert session.exists() == stays
 
 
+def test_a_dump_that_the_owner_has_moved_comes_back_as_the_sites_file(shop):
+    """It belongs to the site's budget user, whom the user namespace of a restore must know."""
+    moved, user = shop.data / A / "kept.sql.gz", (shop.data / A).stat().st_uid
+    moved.write_text("dump")
+    os.chown(moved, 70000 + user, user)
+    moved.chmod(0o640)
+    shop.run("backup", "now", A)
+    moved.unlink()
+    shop.restore()
+    shop.settled()
+    assert (moved.read_text(), moved.stat().st_uid) == ("dump", user)
+    moved.unlink()
+
+
 def test_a_float_keeps_all_its_digits(shop):
     """The dump had six, so a place moved and two keys became one."""
     shop.page("CREATE TABLE f (n FLOAT PRIMARY KEY)", "INSERT INTO f VALUES (1.0000001), (1.0000002)")
