@@ -12,6 +12,7 @@ import threading
 import pytest
 
 import test_sandbox
+from random_tables import UNREPEATABLE
 from supervised import BINARY, wait_for
 from test_database import CLUSTER, SOCKET, Databases, password
 from test_https import of
@@ -111,9 +112,10 @@ def test_a_wrong_file_fails_in_the_trial_which_reaches_no_real_table(h):
     assert "denied" in h.ask(SITE, f"CREATE DATABASE _scratch_1_{NAME}")
 
 
-def test_nothing_is_loaded_if_the_copy_does_not_load(h):
-    h.ask(SITE, "CREATE TABLE odd (a ENUM('', 'b') UNIQUE); INSERT IGNORE INTO odd VALUES (''), ('no member')")
-    assert "a copy of the present database has failed" in h.owner(1, "DROP TABLE t", "load")
+def test_nothing_is_loaded_if_the_copy_fails_its_trial(h):
+    h.ask(SITE, UNREPEATABLE)
+    said = h.owner(1, "DROP TABLE t", "load")
+    assert "a copy of the present database has failed" in said and "`visits`.`day`" in said
     assert "today" in h.owner(0, "", "dump")
 
 
