@@ -192,7 +192,8 @@ def test_the_events_end_with_the_site_or_its_database(h, site, change):
 
 def test_only_its_own_option_gives_a_site_the_data_of_a_removed_one(h):
     first = "trial.hoster.example"
-    h.add(first)
+    h.add(first, "databases=patients")
+    wait_for("its extra database", lambda: "patients" in h.sql("SHOW DATABASES"))
     h.put(first, {"letter.txt": "a letter"})
     h.says(f"site rename {first} clinic.example --yes")
     h.says("site remove clinic.example --yes")
@@ -201,7 +202,9 @@ def test_only_its_own_option_gives_a_site_the_data_of_a_removed_one(h):
     for words in (f"site add {first}", f"site add other.example short-name={first}", "apply added.conf"):
         h.says(f"{words} --yes --force", code=1)
         assert f"site purge {first}" in h.messages and h.says("config") == before
-    h.add(first, "--old-data")
+    h.says("site add other.example databases=patients --yes", code=1)
+    assert "site purge" in h.messages and h.says("config") == before
+    h.add(first, "databases=patients", "--old-data")
     assert h.page(first, "/letter.txt") == "a letter"
     h.change(rf"\[site {first}\][^[]*", "")
     h.do("data1", "apply", "--back", "--yes")

@@ -97,14 +97,15 @@ static void resolve(struct parser *parser)
 				  "plain network has no firewall");
 }
 
-/* A cluster file from before the DNS change must not cut a live shop off. */
+/* A cluster file from before the DNS change must not cut a live shop off. `site move` gives its
+ * suspended copy the key. */
 static const char *refuse_change(const struct cluster *old, const struct cluster *new, bool force)
 {
 	static char why[NAME_BYTES + 96];
 
 	for (size_t i = 0; old && !force && i < old->share_count; i++) {
 		const struct cluster_share *site = cluster_find_share(new, old->share[i].name);
-		if (!site || !site_is_arriving(site) || site_is_arriving(&old->share[i]))
+		if (!site || !site_is_arriving(site) || site_is_arriving(&old->share[i]) || old->share[i].suspended)
 			continue;
 		snprintf(why, sizeof(why),
 			 "%s is live, and `arriving` would stop its tasks and mail; --force does "

@@ -1,6 +1,7 @@
 /* supervisor site list, add, set, remove and rename */
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "services/operation/site/feature.h"
 #include "services/operation/site/site_edit.h"
 #include "services/sites/database/feature.h"
+#include "services/sites/database/folder_sizes.h"
 #include "services/sites/database/name.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
@@ -24,6 +26,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/view.h"
 #include "src/clusterfile/current.h"
+#include "src/clusterfile/parse.h"
 #include "src/syntax/host.h"
 #include "src/syntax/values.h"
 
@@ -98,9 +101,30 @@ const char *cmd_site_add(struct arena *arena, const struct cluster *cluster, con
 	return site->user ? site_edit_add(arena, text, cluster, site) : NULL;
 }
 
+/* The new site, which is the last one, would not get that database. True after a message. */
+static bool wants_old_database(const struct cluster *cluster)
+{
+	const struct database_site *site = database_site(&cluster->share[cluster->share_count - 1]);
+	char path[PATH_MAX];
+
+	for (size_t i = 0; !site->private_names && i < site->extra.count; i++) {
+		const char *name = site->extra.word[i];
+		snprintf(path, sizeof(path), DATA "/.database/files/%s",
+			 folder_of_database(name).text);
+		if (access(path, F_OK) < 0)
+			continue;
+		log_warnx("found the database %s, which another site has until `site purge`; see "
+			  "`database-names = private`",
+			  name);
+		return true;
+	}
+	return false;
+}
+
 static const char *add_site(struct arena *arena, const struct client_options *options,
 			    const char *text)
 {
+	static struct config_report ignored;
 	const struct cluster *cluster = current_parse(arena, "cluster.conf", text);
 	struct new_site site = {.host = options->argument[1],
 				.setting = options->argument + 2,
@@ -108,7 +132,11 @@ static const char *add_site(struct arena *arena, const struct client_options *op
 
 	if (cluster)
 		site.usual = site_settings(cluster)->new_site;
-	return cmd_site_add(arena, cluster, text, &site);
+	const char *added = cmd_site_add(arena, cluster, text, &site);
+	/* The nodes report errors. */
+	const struct cluster *next =
+		added ? cluster_parse(arena, "", added, strlen(added), &ignored) : NULL;
+	return next && !options->old_data && wants_old_database(next) ? NULL : added;
 }
 
 /* Either data node may make the directory and the database, so there is no event to wait for. */
