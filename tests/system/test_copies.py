@@ -127,6 +127,7 @@ def test_an_imported_site_does_nothing_until_its_own_name_leads_here(h):
     os.utime(message, (message.stat().st_mtime - 600,) * 2)
     h.page(site, "/order.php?n=real")
     wait_for("the checks", lambda: (h.leads(site, site), h.leads(site, trial)) == ("elsewhere", "here"))
+    wait_for("the old message is held", lambda: list((h.data / site / ".mail").glob("*.held")), 180)
     assert h.is_arriving(site) and not h.mailbox and not h.alarms() and h.sql("SELECT COUNT(*) FROM shop_db.invoices") == ["0"]
     assert f"cron@{site}" not in h.do("php1", "status").stdout
     php = h.nodes["php1"].supervised.status(f"php-cgi@{site}")["pid"]
@@ -137,7 +138,7 @@ def test_an_imported_site_does_nothing_until_its_own_name_leads_here(h):
     assert h.nodes["php1"].supervised.status(f"php-cgi@{site}")["pid"] == php
     wait_for("its tasks", lambda: f"cron@{site}" in h.do("php1", "status").stdout)
     wait_for("its event", lambda: h.sql("SELECT COUNT(*) FROM shop_db.invoices") != ["0"])
-    wait_for("the order", lambda: "real" in h.mailbox.subjects, 180)
+    assert wait_for("the order", lambda: h.mailbox.subjects, 180) == ["real"]
 
     assert "--force overwrites" in h.imports(site, files, "--replace", code=1) and h.page(site, "/") == "new"
     h.says(f"site set {site} arriving=yes --yes", code=1)

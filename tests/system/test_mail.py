@@ -330,7 +330,7 @@ def test_held_mail_is_an_alarm_until_it_is_released(tmp_path):
         s.wait_state("mail", "ready")
         with serve(s, "nfs-a"):
             await_status(s, "1 taken, 0 refused, 0 wait")
-            assert "a.example has mail that a restore has held" in alarms(s) and listed(s, "list")[0]["held"] == 2
+            assert "a.example has held mail" in alarms(s) and listed(s, "list")[0]["held"] == 2
             assert "a.example~alarm" in shell(s, "ls /srv/.mail-counts")
             assert verb(s, "delete", "a.example", "--grep=held.*victim", "--yes").stdout == "1 deleted\n"
             assert verb(s, "resend", "a.example").stdout == "1 queued again\n"

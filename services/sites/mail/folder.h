@@ -3,7 +3,7 @@
  *
  *   ID.mail          a new message: the recipient in the first line, then the text
  *   ID.try-MS.mail   last tried at that time, in milliseconds since 1970
- *   ID.held          it waited at a restore, and is not sent until an operator releases it
+ *   ID.held          it waited at a restore or in an arriving site; only an operator releases it
  *   ID.refused       refused for good, given up, or no message; an alarm says so
  *   ID.bounced       the same, but a bounce has told the site's `mail-from`
  *

@@ -396,11 +396,10 @@ static void add_alarms(const struct site *site, bool relay_works)
 			"or `mail delete`",
 			name, name);
 	if (now[QUEUE_HELD] > 0)
-		alarm_add(
-			"mail/held", name,
-			"%s has mail that a restore has held: see `supervisor mail queue %s`, then "
-			"`mail resend` or `mail delete`",
-			name, name);
+		alarm_add("mail/held", name,
+			  "%s has held mail: see `supervisor mail queue %s`, then "
+			  "`mail resend` or `mail delete`",
+			  name, name);
 	if (site->at_limit)
 		alarm_add("mail/limit", name,
 			  "%s is at its hourly limit: see `supervisor mail queue %s`", name, name);

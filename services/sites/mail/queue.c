@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "services/node/outgoing/feature.h"
 #include "services/sites/mail/bounce.h"
 #include "services/sites/mail/feature.h"
 #include "services/sites/mail/headers.h"
@@ -29,6 +30,7 @@
 
 #define TURN_MESSAGES  20
 #define TURN_MS	       10000 /* no further message is begun after that */
+#define ARRIVAL_S      300   /* longer than a site needs to go live after the DNS change */
 #define OVERDUE_S      3600
 #define KEPT_S	       (3L * 24 * 3600)
 #define BODY_BYTES_MAX (64L << 20) /* as in mail.php.in */
@@ -89,6 +91,20 @@ static void add_to_batch(void *owner, const struct queue_entry *entry)
 	batch->report->now[entry->state]++;
 	if (entry->state == QUEUE_WAITING && is_due(batch->turn, entry->tried_ms, batch->now_ms))
 		insert(batch, entry);
+}
+
+/* An arriving site's older mail is a test, or the old host has sent it too. The newest may be an order. */
+static void hold_if_old(void *owner, const struct queue_entry *entry)
+{
+	const struct batch *batch = owner;
+	struct queue_entry message = *entry;
+	struct stat st;
+
+	if (entry->state == QUEUE_WAITING &&
+	    fstatat(batch->folder, entry->name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    st.st_mtime < time(NULL) - ARRIVAL_S &&
+	    folder_set_state(batch->folder, &message, QUEUE_HELD, 0) < 0)
+		log_warn("%s: rename a message in " QUEUE_FOLDER, batch->turn->site->name);
 }
 
 /* The rename at its refusal has set the ctime. */
@@ -316,6 +332,8 @@ struct turn_report queue_run(const struct turn *turn, int folder)
 
 	if (turn->requeue_since)
 		folder_walk(folder, requeue_if_recent, &batch);
+	if (site_is_arriving(turn->site))
+		folder_walk(folder, hold_if_old, &batch);
 	const long files = folder_walk(folder, add_to_batch, &batch);
 	report.overfull = files > QUEUE_FILES_MAX;
 	report.failed = files < 0;
