@@ -105,7 +105,8 @@ static const char *refuse_change(const struct cluster *old, const struct cluster
 
 	for (size_t i = 0; old && !force && i < old->share_count; i++) {
 		const struct cluster_share *site = cluster_find_share(new, old->share[i].name);
-		if (!site || !site_is_arriving(site) || site_is_arriving(&old->share[i]) || old->share[i].suspended)
+		if (!site || !site_is_arriving(site) || site_is_arriving(&old->share[i]) ||
+		    old->share[i].suspended)
 			continue;
 		snprintf(why, sizeof(why),
 			 "%s is live, and `arriving` would stop its tasks and mail; --force does "
