@@ -35,6 +35,7 @@
 #include "services/php/processes/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/tasks/feature.h"
+#include "services/php/time-zone/feature.h"
 #include "services/php/versions/feature.h"
 #include "services/php/wake/feature.h"
 #include "services/sites/database/feature.h"
@@ -82,6 +83,7 @@ const struct feature *const features[] = {
 	&php_cgi_feature,
 	&limits_feature,
 	&tasks_feature,
+	&time_zone_feature,
 	&access_log_feature,
 	&apache_feature,
 	&shell_feature,

@@ -28,7 +28,7 @@ OF_CLUSTER = ("address", "user", "port", "seed", "moving", "moved-to", "moved-fr
 REPEATED = (*LATER, "front-controllers", "redirect", "header", "closed", "no-php", "password", "rate-limit", "backup-exclude", "php", "warm-up")
 # What an owner may choose. Other keys give a site more of the cluster.
 OF_OWNER = (*REPEATED, "root", "rewrite", "cache", "https", "hsts", "balance", "page-cache", "php-version", "php-extensions", "htaccess", "shell",
-            "old-path", "database", "databases", "database-names", "database-charset", "block", "block-agent", "block-query")
+            "time-zone", "old-path", "database", "databases", "database-names", "database-charset", "block", "block-agent", "block-query")
 REWRITTEN_BYTES = 8 << 20
 CHECKSUM, CHECKSUMS_MAX = b"-- Checksum ", 100000  # a comment for each column of a dump
 

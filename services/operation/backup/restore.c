@@ -119,7 +119,7 @@ static void prepare(const struct cluster *cluster, const struct cluster_share *s
 		fatalx("%s: found no database, expected a site with `database = yes`", site->name);
 	if (site->suspended == SITE_EMPTY)
 		await_new_site(site->name, database);
-	if (database && database_site(site)->extra.count > 0)
+	if (database)
 		extra_await(site, &(struct database){.name = site_database_name(site->name),
 						     .socket = CLIENT_SOCKET});
 	task_make("next", 0700, PARKED_USER);

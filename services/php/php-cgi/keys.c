@@ -97,8 +97,8 @@ const struct key php_keys[] = {
 	 .at = AT(memory_bytes), .least = 16ll << 20, .most = 64ll << 30},
 	{"upload", "`64M`", "largest file that a client may upload, 1M to 2G", 0, KIND_SIZE,
 	 .at = AT(upload_bytes), .least = 1ll << 20, .most = 2ll << 30},
-	{"php", "none", "php.ini settings as NAME=VALUE, such as `date.timezone=Europe/Paris`",
-	 REPEATS, .set = set_php},
+	{"php", "none", "php.ini settings as NAME=VALUE, such as `max_input_vars=5000`", REPEATS,
+	 .set = set_php},
 	{"warm-up", "none",
 	 "pages that a php node requests before it serves clients: `/`, or scripts such as "
 	 "`/shop/index.php`",

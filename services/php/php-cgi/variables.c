@@ -8,6 +8,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/workers.h"
 #include "services/php/shell/feature.h"
+#include "services/php/time-zone/feature.h"
 #include "services/php/versions/feature.h"
 #include "src/clusterfile/variables.h"
 
@@ -95,6 +96,21 @@ static bool read_spare_workers(struct expansion *e)
 		e, MIN(given ? given : WORKERS_MIN, strstr(e->name, "spare") ? 2U : 4U));
 }
 
+/*
+ * A later one overrides an earlier one. mysqli resets a connection before it reuses it, and the
+ * server then forgets the site's zone.
+ */
+static bool read_settings(struct expansion *e)
+{
+	const char *zone = site_time_zone(e->site);
+	bool good = !zone || (variable_add_assignment(e, "date.timezone", zone) &&
+			      variable_add(e, "mysqli.allow_persistent=0"));
+
+	for (size_t i = 0; good && i < php_site(e->site)->ini.count; i++)
+		good = variable_add(e, php_site(e->site)->ini.word[i]);
+	return good;
+}
+
 static bool has_warm_up(const struct cluster_share *site)
 {
 	return php_site(site)->warm_up.count > 0;
@@ -120,7 +136,7 @@ const struct variable php_variables[] = {
 	{"share.upload", OF_SITE, FORM_BYTES, .at = offsetof(struct php_site, upload_bytes)},
 	{"share.post", OF_SITE, FORM_VALUE, .read = read_post},
 	{"share.post-kib", OF_SITE, FORM_VALUE, .read = read_post_kib},
-	{"share.php", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, ini)},
+	{"share.php", OF_SITE, FORM_LIST, .read = read_settings},
 	{"share.warm-up", OF_SITE, FORM_WORDS, .at = offsetof(struct php_site, warm_up)},
 	{0},
 };

@@ -1,7 +1,6 @@
 /* supervisor tasks SITE, on a data node. No site wakes. */
 #include <stdio.h>
 
-#include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/results.h"
@@ -45,7 +44,7 @@ static void print_tasks(struct arena *arena, const struct cluster_share *site, b
 	const char *file = lines->count && !quarantine_has(site->name)
 				   ? results_read("/data", site->name)
 				   : "";
-	struct crontab table = {.shell = site_has_shell(site)};
+	struct crontab table = crontab_of(site);
 	struct cron cron;
 	bool first = true;
 

@@ -225,7 +225,7 @@ static bool read_task(struct site *site, const char *text, struct task *task)
 		log_warnx("%s", report.latest);
 		return false;
 	}
-	if (task->cron.zone && access(task->cron.zone, R_OK) < 0) {
+	if (!cron_has_zone(&task->cron)) {
 		log_warn("CRON_TZ: %s", task->cron.zone);
 		snprintf(alarm, sizeof(alarm),
 			 "cron: %s has an unknown CRON_TZ, and its tasks run by UTC",
@@ -252,6 +252,7 @@ static bool read_arguments(struct site *site, int argc, char **argv)
 	if (tasks == 0 || 2 + (int)tasks + 1 >= argc || argv[1][0] != '/')
 		return false;
 	site->table.shell = getenv(SHELL_VARIABLE) != NULL;
+	site->table.zone = getenv("TZ");
 	site->php = &argv[2 + tasks + 1];
 	site->turn = (struct turn){.directory = argv[1], .fd = -1};
 	site->task = arena_alloc(&site->arena, tasks * sizeof(*site->task));

@@ -1,8 +1,11 @@
 #include "services/php/tasks/crontab.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "src/base/arena.h"
 
@@ -10,6 +13,7 @@
 #define ALL_HOURS 0xffffff
 #define BLANKS	  " \t"
 #define ZONE	  "CRON_TZ="
+#define ZONE_FILE "/usr/share/zoneinfo/%s"
 
 static const char *const month_names[] = {"january",  "february", "march",  "april",	 "may",
 					  "june",     "july",	  "august", "september", "october",
@@ -202,8 +206,8 @@ static bool take_variable(struct arena *arena, const struct place *place, struct
 	const char *zone = variable + strlen(ZONE);
 	if (!*zone || zone[strspn(zone, ALPHANUMERIC "/_+-")])
 		return place_expected(place, zone, "a time zone, such as Europe/Berlin");
-	table->zone = arena_printf(arena, "/usr/share/zoneinfo/%s", zone);
-	return table->zone || place_wrong(place, "out of memory");
+	table->zone = zone;
+	return true;
 }
 
 static const char *skip(const char *text, size_t length)
@@ -219,10 +223,13 @@ bool crontab_parse(struct arena *arena, const struct place *place, struct cronta
 	const size_t schedule = *text == '@' ? 1 : FIELDS;
 
 	*out = (struct cron){.zone = table->zone};
-	if (!table->shell)
-		return is_variable ? place_wrong(place,
-						 "found a variable, expected \"shell = yes\" too")
-				   : cron_parse(arena, place, text, out);
+	if (!table->shell && is_variable)
+		return place_wrong(place, "found a variable, expected \"shell = yes\" too");
+	if (!table->shell) {
+		const bool good = cron_parse(arena, place, text, out);
+		out->zone = table->zone;
+		return good;
+	}
 	if (is_variable)
 		return take_variable(arena, place, table, text, skip(equals, 1));
 	for (size_t length = 0; *text; text = skip(text, length)) {
@@ -275,17 +282,31 @@ static bool is_due_in_zone(const struct cron *cron, time_t minute)
 	return now > before && (is_due_at(cron, minute + now) || is_due_at(cron, minute + before));
 }
 
+bool cron_has_zone(const struct cron *cron)
+{
+	char file[PATH_MAX];
+
+	snprintf(file, sizeof(file), ZONE_FILE, cron->zone ? cron->zone : "");
+	return !cron->zone || access(file, R_OK) == 0;
+}
+
 bool cron_was_due(const struct cron *cron, time_t after, time_t until)
 {
+	const char *own = getenv("TZ");
+	char before[PATH_MAX], file[PATH_MAX];
 	bool due = false;
 
 	if (cron->zone) {
-		setenv("TZ", cron->zone, 1);
+		snprintf(before, sizeof(before), "%s", own ? own : "");
+		snprintf(file, sizeof(file), ZONE_FILE, cron->zone);
+		setenv("TZ", file, 1);
 		tzset();
 	}
 	for (time_t minute = after + 60; !due && minute <= until; minute += 60)
 		due = is_due_in_zone(cron, minute);
-	if (cron->zone)
+	if (cron->zone && *before)
+		setenv("TZ", before, 1);
+	else if (cron->zone)
 		unsetenv("TZ");
 	return due;
 }

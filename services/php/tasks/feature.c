@@ -6,6 +6,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
+#include "services/php/time-zone/feature.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 
@@ -28,6 +29,11 @@ static const struct key keys[] = {
 	{0},
 };
 
+struct crontab crontab_of(const struct cluster_share *site)
+{
+	return (struct crontab){.shell = site_has_shell(site), .zone = site_time_zone(site)};
+}
+
 static bool may_run(const struct cluster_share *site, const char *program)
 {
 	for (size_t i = 0; i < php_site(site)->programs.count; i++) {
@@ -43,7 +49,7 @@ static bool may_run(const struct cluster_share *site, const char *program)
 static void check_tasks_of(struct parser *parser, const struct cluster_share *site, int line)
 {
 	const struct place place = {parser->report, parser->file, line, "cron"};
-	struct crontab table = {.shell = site_has_shell(site)};
+	struct crontab table = crontab_of(site);
 	struct cron cron;
 
 	if (tasks_site(site)->cron.count > 0 && site->nearest)

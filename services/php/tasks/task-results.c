@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "services/node/outgoing/feature.h"
-#include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/results.h"
@@ -59,7 +58,7 @@ static void load_site(struct arena *arena, struct site *site, const struct site 
 	static struct config_report ignored;
 	const struct place place = {&ignored, "", 0, ""};
 	const struct words *lines = &tasks_site(site->config)->cron;
-	struct crontab table = {.shell = site_has_shell(site->config)};
+	struct crontab table = crontab_of(site->config);
 
 	site->until = before && before->tasks ? before->until : 0;
 	site->task = text_allocated(arena_alloc(arena, (lines->count + 1) * sizeof(*site->task)));
@@ -96,7 +95,7 @@ static void load_sites(struct watcher *w, const struct cluster *before)
 /* In a minute after the first, up to the second; 0: in none. An image may lack the time zones. */
 static time_t first_due(const struct cron *cron, time_t after, time_t until)
 {
-	if ((cron->zone && access(cron->zone, R_OK) < 0) || !cron_was_due(cron, after, until))
+	if (!cron_has_zone(cron) || !cron_was_due(cron, after, until))
 		return 0;
 	while (until - after > 60) {
 		const time_t middle = after + (until - after) / 120 * 60;

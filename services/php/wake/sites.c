@@ -9,7 +9,6 @@
 #include "services/node/outgoing/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
-#include "services/php/shell/feature.h"
 #include "services/php/wake/probe.h"
 #include "services/php/wake/relay.h"
 #include "services/php/wake/waker.h"
@@ -163,7 +162,7 @@ static void note_tasks(struct waker *w)
 		if (site_is_arriving(&cluster->share[i]))
 			continue;
 		const struct words *tasks = &tasks_site(&cluster->share[i])->cron;
-		struct crontab table = {.shell = site_has_shell(&cluster->share[i])};
+		struct crontab table = crontab_of(&cluster->share[i]);
 		for (size_t k = 0; w->site_at[cluster->share[i].port] && k < tasks->count; k++)
 			w->sleeper[i].task_due |=
 				crontab_parse(&arena, &place, &table, tasks->word[k], &cron) &&

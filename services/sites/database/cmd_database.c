@@ -158,7 +158,7 @@ static int show_access(const char *site, bool json)
 	return EXIT_FINE;
 }
 
-/* A site that was just added may not have it yet. */
+/* A site that was just added may lack its extra databases and its time zone. */
 static int select_extra(const char *site, const char *extra, struct database *database)
 {
 	struct worker_context context;
@@ -167,7 +167,7 @@ static int select_extra(const char *site, const char *extra, struct database *da
 	const struct cluster_share *share = cluster_find_share(context.cluster, site);
 	if (share)
 		extra_await(share, database);
-	return extra_select(database, extra);
+	return extra ? extra_select(database, extra) : 0;
 }
 
 int cmd_database(int argc, char **argv)
@@ -207,7 +207,7 @@ int cmd_database(int argc, char **argv)
 	char name[DATABASE_NAME_BYTES];
 	struct database database = {.name = name, .socket = CLIENT_SOCKET};
 	if (name_of_database(CLIENT_SOCKET, site, name) < 0 ||
-	    (extra && select_extra(site, extra, &database) < 0))
+	    ((extra || strcmp(verb, "load") == 0) && select_extra(site, extra, &database) < 0))
 		return EXIT_NO;
 	if (unlocks)
 		return crashes_unlock(CLIENT_SOCKET, name) < 0 ? EXIT_NO : EXIT_FINE;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "services/sites/database/feature.h"
+#include "services/sites/database/zone.h"
 #include "src/base/log.h"
 
 #define AWAIT_S 120
@@ -103,6 +104,7 @@ void extra_await(const struct cluster_share *site, const struct database *own)
 	const struct words *wanted = &database_site(site)->extra;
 	static struct extra_list list;
 
+	zone_await(site, own->socket, own->name);
 	for (size_t found = 0, waited_s = 0; found < wanted->count && waited_s < AWAIT_S;) {
 		if (extra_find(&list, wanted->word[found])) {
 			found++;

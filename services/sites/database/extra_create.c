@@ -1,4 +1,4 @@
-/* Brings the server to what `databases` and `database-user` say. It asks once what is there. */
+/* Brings the server to what `databases`, `database-user` and `time-zone` say. It asks once. */
 #include <sodium.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,6 +8,7 @@
 #include "services/sites/database/extra.h"
 #include "services/sites/database/feature.h"
 #include "services/sites/database/name.h"
+#include "services/sites/database/zone.h"
 #include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
@@ -40,7 +41,7 @@ struct round {
 	struct client client;
 	struct server_names names;
 	struct name_set facts;
-	bool waits; /* for database-tend@ */
+	bool waits; /* for database-tend@ or database-tables@ */
 
 	/* Of one site. */
 	const struct cluster_share *site;
@@ -142,6 +143,35 @@ static int create_of_site(struct round *r, const uint8_t *key)
 	return client_answer(&r->client, line, sizeof(line), -1, -1);
 }
 
+/* The facts are older than the users that this round has created. */
+static bool has_zone(const struct round *r, const char *zone)
+{
+	for (const struct extra_user *user = database_site(r->site)->users; user; user = user->next)
+		if (strcmp(zone, ZONE_NONE) != 0 &&
+		    !name_set_has(&r->names.users,
+				  extra_user_name(r->user, r->password, user->name).text))
+			return false;
+	return has(r, "zone", r->user, zone);
+}
+
+static void set_zone(struct round *r, const char *socket)
+{
+	const char *zone = zone_of_site(r->site);
+
+	if (!database_site(r->site)->enabled || has_zone(r, zone))
+		return;
+	if (!has(r, "grant", r->user, r->user)) {
+		r->waits |= strcmp(zone, ZONE_NONE) != 0;
+		return;
+	}
+	const int applied = zone_apply(socket, r->user, zone);
+	r->waits |= applied == 0;
+	if (applied < 0)
+		alarm_add("database/extra", r->site->name,
+			  "the databases of %s do not have its time zone: see the log",
+			  r->site->name);
+}
+
 static bool run_round(struct round *r, const char *socket, const struct cluster *cluster)
 {
 	struct node_identity identity;
@@ -150,11 +180,13 @@ static bool run_round(struct round *r, const char *socket, const struct cluster 
 		return false;
 	worker_load_identity(&identity);
 	bool good = server_names_ask(&r->names, &r->client, -1) > 0 &&
-		    name_set_ask(&r->facts, &r->client, FACTS, -1) > 0;
+		    name_set_ask(&r->facts, &r->client, ZONE_FACTS FACTS, -1) > 0;
 	/* The newest site first: an operator waits for it. */
 	for (size_t i = cluster->share_count; good && i > 0; i--) {
 		r->site = &cluster->share[i - 1];
 		good = create_of_site(r, database_secrets(&identity.secrets)->key) > 0;
+		if (good)
+			set_zone(r, socket);
 	}
 	sodium_memzero(&identity, sizeof(identity));
 	server_names_free(&r->names);
