@@ -18,6 +18,14 @@ def warn_of_hosts(summary: dict[str, Any]) -> None:
         say(f"warning: {warning}")
 
 
+def ask(command: Command, question: str) -> str:
+    """Empty with --yes, and without a terminal."""
+    if command.has("--yes") or not sys.stdin.isatty():
+        return ""
+    print(f"{question} ", end="", file=sys.stderr, flush=True)
+    return sys.stdin.readline().strip()
+
+
 def confirm(command: Command, question: str) -> None:
     if command.has("--yes"):
         return

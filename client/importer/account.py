@@ -9,6 +9,7 @@ from connection.clusters import ClientError
 HOST = re.compile(r"(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*")
 SQL_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*")
 ODD_SQL_NAME = re.compile(r"[\w.$+-]+", re.ASCII)  # what the old server allows
+ZONE, UTC = re.compile(r"[A-Z][\w/+-]{1,39}", re.ASCII), re.compile(r"(Etc/)?(UTC|GMT([+-]0)?)")
 NOTES_MAX, NOTES_OF_KIND_MAX, NEEDS_MAX, HOSTS_MAX, DATABASES_MAX = 1000, 100, 200, 1000, 64
 
 
@@ -19,6 +20,14 @@ class Login:
 
     def among(self, old_names: dict[str, str]) -> list[str]:
         return [name for name, old in old_names.items() if any(is_like(old, pattern) for pattern in self.patterns)]
+
+
+@dataclasses.dataclass
+class Roots:
+    """The document roots that the operator has given, from the top of the home."""
+
+    main: str  # "": none
+    others: list[str]
 
 
 @dataclasses.dataclass
@@ -33,6 +42,7 @@ class Account:
     limits: dict[str, int] = dataclasses.field(default_factory=dict)  # bytes, for the keys `memory` and `upload`
     https_only: bool = False
     latin1: bool = False  # the default of its database server
+    time_zone: str = ""  # of its server; "": unknown
     quota: int = 0  # bytes; 0: none
     suspended: bool = False
     files: int = 0
@@ -67,7 +77,7 @@ class Account:
             self.lost.append(line)
 
     def need(self, kind: str, name: str, note: str) -> None:
-        """An extension, a program, a file or a folder. The report has the note if the new site lacks it."""
+        """An extension, a setting of PHP, a program, a file or a folder. The report has the note if the new site lacks it."""
         if len(self.needs) < NEEDS_MAX:
             self.needs.setdefault((kind, name[:1000]), one_line(note))
         elif (kind, name) not in self.needs:
@@ -88,6 +98,10 @@ class Account:
         if len(self.roots) > HOSTS_MAX:
             raise ClientError(f"found more than {HOSTS_MAX} host names")
 
+    def move_main_root(self, root: str) -> None:
+        """As the operator has said."""
+        self.roots = {host: root if path == self.roots[self.name] else path for host, path in self.roots.items()}
+
     def add_database(self, old: str, size: int) -> None:
         name = re.sub(r"^[_-]", r"db\g<0>", re.sub(r"[.$+]", "_", checked(ODD_SQL_NAME, old, "the name of a database")))
         if self.old_names.setdefault(name, old) != old:
@@ -104,6 +118,18 @@ class Account:
             self.latin1 = True
         elif not charset.startswith("utf8"):
             self.leave(f"the character set {charset}: a page that chooses none now gets utf8mb4")
+
+    def take_zones(self, system: str, sql: str, php: str) -> None:
+        """Each may be unknown. The key gets that of SQL, because the other two have settings of their own."""
+        if hours := re.fullmatch(r"([+-])(\d\d):00", sql):
+            sql = f"Etc/GMT{-int(hours[1] + hours[2]):+}"  # these names have the other sign
+        zones = (system, sql.replace("SYSTEM", system), php)
+        system, sql, php = ("UTC" if UTC.fullmatch(zone) else zone if ZONE.fullmatch(zone) else "" for zone in zones)
+        self.time_zone = sql or system
+        if self.cron and system and system != self.time_zone:
+            self.cron[:0] = [f"CRON_TZ={system}", f"TZ={system}"]
+        if php and php != (self.time_zone or "UTC"):
+            self.ini.setdefault("date.timezone", php)
 
     def read_crontab(self, text: str) -> None:
         for line in (line.replace("\t", " ").strip() for line in text.split("\n")):

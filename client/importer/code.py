@@ -26,6 +26,10 @@ HARMLESS = re.compile(r"log_errors|error_log|max_input_time|session\.save_path|z
 PATHS = {"session.save_path": "folder", "upload_tmp_dir": "folder", "auto_prepend_file": "file", "auto_append_file": "file"}
 # Apache skips such a section without a word.
 MODULES = re.compile(r"(?im)^[ \t]*<IfModule\s+(?:mod_)?(auth_digest|auth_form|authn_db[dm]|authnz_\w+|geoip|maxminddb|passenger|wsgi|xsendfile)")
+PHP_VALUE = re.compile(r"""(?i)php_(value|flag)\s+([\w.]+)\s+(?:"([^"]*)"|'([^']*)'|(\S+))""")
+# Their sections are skipped here. Those of an earlier PHP than the account's were skipped on the old server too.
+OTHER_PHP = re.compile(r"mod_php\d\.c|php\d_module|lsapi_module|mod_lsapi\.c|litespeed|!(mod_php\.c|php_module)")
+SECTIONS_MAX = 100
 NOT_RUN = re.compile(r"(\.cgi|\.pl|/index\.(php\d|phtml))\Z")
 
 
@@ -57,8 +61,8 @@ def take_limits(account: Account, values: dict[str, str]) -> None:
         account.limits[LIMITS[name]] = max(account.limits.get(LIMITS[name], 0), wanted)
 
 
-def take_settings(account: Account, path: str, values: dict[str, str], is_main: bool) -> None:
-    """Of a file that PHP does not read here. Only those of the main domain may hold for the whole site."""
+def take_settings(account: Account, values: dict[str, str], is_main: bool) -> list[str]:
+    """Only those of the main domain may hold for the whole site. Returns the names of those that matter, and that no key has."""
     take_limits(account, values)
     others = []
     for name, value in values.items():
@@ -67,8 +71,31 @@ def take_settings(account: Account, path: str, values: dict[str, str], is_main: 
         is_off = name == "display_errors" and value.lower() in ("off", "0")
         if not (name in LIMITS or HARMLESS.fullmatch(name) or is_off or account.ini.get(name) == value):
             others.append(name)
-    if others:
+    return others
+
+
+def take_file(account: Account, path: str, values: dict[str, str], is_main: bool) -> None:
+    """One that PHP does not read here."""
+    if others := take_settings(account, values, is_main):
         account.leave(f"the PHP settings in {path}: {', '.join(others)}")
+
+
+def php_values(text: str, php: str) -> tuple[dict[str, str], dict[str, str], dict[str, str]]:
+    """Those of a .htaccess: for its whole folder, for some files or requests, and for a module that only the old server had."""
+    whole, partly, skipped = dict[str, str](), dict[str, str](), dict[str, str]()
+    modules: list[str] = []  # of the open sections; "" for another kind
+    for line in map(str.strip, text.replace("\\\n", "").splitlines()):
+        if line.startswith("</"):
+            del modules[-1:]
+        elif line.startswith("<") and len(modules) < SECTIONS_MAX:
+            modules.append(found[1].lower() if (found := re.match(r'(?i)<IfModule\s+"?([^\s">]+)', line)) else "")
+        elif (found := PHP_VALUE.match(line)) and found[2] != "engine":
+            others = [module for module in modules if OTHER_PHP.fullmatch(module)]
+            if all(re.search(rf"lsapi|litespeed|php{php[:1]}", module) for module in others):
+                value = next(part for part in found.group(3, 4, 5) if part is not None)
+                value = str(int(value.lower() in ("on", "1"))) if found[1].lower() == "flag" else "" if value.lower() == "none" else value
+                (skipped if others else partly if "" in modules else whole)[found[2]] = value
+    return whole, partly, skipped
 
 
 def check_user_ini(account: Account, path: str, values: dict[str, str]) -> None:
@@ -116,10 +143,21 @@ class Code:
                 if sign in (classes if sign[:1].isupper() else content):
                     take_extension(self.account, name, f"{path} can use")
 
+    def _take_values(self, path: str, is_main: bool, user_ini: dict[str, str]) -> None:
+        """Panels repeat those of a skipped section in .user.ini."""
+        account = self.account
+        whole, partly, skipped = php_values(self.texts[path], account.php)
+        applied = whole | partly
+        check_user_ini(account, path, applied)
+        for name in (*take_settings(account, whole, is_main), *partly):
+            if applied[name].lower() not in ("", "0", "off"):
+                account.need("setting", name, f"THE PHP SETTING {name} in {path}: the site's PHP does not take it from there")
+        if lost := take_settings(account, {name: value for name, value in skipped.items() if name not in applied | user_ini}, is_main):
+            account.lose(f"THE PHP SETTINGS {', '.join(lost)} in {path}: their <IfModule> is skipped, so move them to .user.ini")
+
     def _read_htaccess(self, path: str, text: str) -> None:
         account = self.account
         account.ruled.append(posixpath.dirname(f"/{path}"))
-        take_limits(account, settings_of(re.findall(r"(?im)^[ \t]*php_value[ \t]+(\S+)[ \t]+(.*)", text)))
         for handler in re.findall(r"(?im)^[ \t]*(?:AddHandler|SetHandler|AddType)[ \t]+(\S+)", text):
             take_version(account, handler, path)
         for module in MODULES.findall(text):
@@ -134,13 +172,13 @@ class Code:
             folder, name = posixpath.split(path)
             if folder and not account.is_served(path):
                 continue
+            repeated = settings.get(posixpath.join(folder, ".user.ini"), {})
             if name == ".htaccess":
                 self._read_htaccess(path, self.texts[path])
+                self._take_values(path, folder == main, repeated)
             elif name == ".user.ini":
                 check_user_ini(account, path, settings[path])
             else:
-                repeated = settings.get(posixpath.join(folder, ".user.ini"), {})
-                take_settings(account, path, {key: value for key, value in settings[path].items() if repeated.get(key) != value},
-                              folder in ("", main))
+                take_file(account, path, {key: value for key, value in settings[path].items() if repeated.get(key) != value}, folder in ("", main))
         for path in filter(account.is_served, self.not_run):
             account.leave(f"the script {path}: only .php runs")

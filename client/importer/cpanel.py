@@ -16,7 +16,8 @@ import importer.files
 import importer.tar
 import importer.tasks
 from connection.clusters import ClientError
-from importer.account import HOST, ODD_SQL_NAME, Account, Login, checked, host_name
+from importer.account import HOST, ODD_SQL_NAME, Account, Login, Roots, checked, host_name
+from importer.private import Privacy
 from importer.tar import Entry
 
 HOME = "homedir/"
@@ -112,7 +113,7 @@ def read_pool(account: Account, path: str, text: str, is_main: bool) -> None:
             whole = ", ".join(keys.pop(key))
             name, value = re.search(r"\[([\w.]+)\]", whole), re.search(r"\bvalue: *([^,}]*)", whole)
             values[name[1] if name else found[1]] = (value[1] if value else whole).strip()
-    importer.code.take_settings(account, path, values, is_main)
+    importer.code.take_file(account, path, values, is_main)
     name_others(account, path, keys, POOL_KEYS)
 
 
@@ -226,8 +227,9 @@ def user_of(identity: str) -> str:
 class Archive:
     is_live = False
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, roots: Roots) -> None:
         self.path, file = path, os.stat(path)
+        self.root, self.privacy = roots.main, Privacy(roots.others)
         self.identity = f"{os.path.realpath(path)} {file.st_size} {file.st_mtime_ns}"
         self.charsets: dict[str, str] = {}  # by the old name
         self.old_names: dict[str, str] = {}
@@ -256,7 +258,6 @@ class Archive:
 
     def survey(self, room: int) -> Account:
         account, settings, used = Account(), {}, 0
-        links: dict[str, str] = {}
         home = importer.files.Home(account, of_panel=True)
         code = importer.code.Code(account, home)
         for entry in self._entries():
@@ -265,7 +266,7 @@ class Archive:
             if path.startswith(HOME) and home.takes(own := path.removeprefix(HOME), info.type):
                 home.count(info.size, room)
                 code.read(own, entry)
-                links |= {own: home.remember(info.linkname)} if info.issym() else {}
+                self.privacy.note(home, own, info)
             elif info.isdir() or HARMLESS.fullmatch(path):
                 continue
             elif dump := DUMP.fullmatch(path):
@@ -284,10 +285,13 @@ class Archive:
         later, account.not_moved = account.not_moved[len(account.lost):], account.lost.copy()  # the settings matter more
         read_settings(account, settings)
         self.charsets, self.old_names = read_databases(account, settings), account.old_names
+        if self.root:
+            account.move_main_root(self.root)
         code.finish()
+        self.privacy.finish(account)
         importer.tasks.adapt(account, code.interpreters.get)
         account.not_moved += later
-        for path, target in links.items():
+        for path, target in self.privacy.links.items():
             importer.files.link_target(account, path, target)
         return account
 
@@ -296,7 +300,7 @@ class Archive:
                 for entry in self._home(account)}
 
     def files(self, account: Account, paths: Collection[str]) -> Iterator[Entry]:
-        return (entry for entry in self._home(account) if entry.path in paths)
+        return self.privacy.kept(entry for entry in self._home(account) if entry.path in paths)
 
     def dumps(self, names: Collection[str]) -> Iterator[tuple[str, Iterable[bytes]]]:
         wanted = {self.old_names[name]: name for name in names}

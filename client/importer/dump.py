@@ -11,6 +11,7 @@ STATEMENT_BYTES, VIEWS_BYTES, PLACES_MAX = BLOCK_BYTES, 4 * BLOCK_BYTES, 100000
 NAME = rb"(`[^`]+`|\w+)"
 CREATE = re.compile(rb"CREATE TABLE |(/\*!\d+ )?CREATE (ALGORITHM|VIEW)")
 TABLE = re.compile(rb"CREATE TABLE (?:IF NOT EXISTS )?" + NAME)
+EVENT_ZONE = re.compile(rb"(/\*!5\d+ SET time_zone += ')SYSTEM(?=')")
 VIEW = re.compile(rb"\bVIEW " + NAME)
 
 
@@ -31,7 +32,8 @@ def shown(name: bytes) -> str:
 
 
 class Dump:
-    def __init__(self, database: str, others: Collection[str]) -> None:
+    def __init__(self, database: str, others: Collection[str], zone: str) -> None:
+        self.zone = zone or "SYSTEM"  # of the old server
         self.database, self.others = database, [f"`{name}`.".encode() for name in others]
         self.views: list[View] = []  # from the first that names another database: later ones may need it
         self.notes: list[str] = []
@@ -80,6 +82,8 @@ class Dump:
                 in_program = line.split()[1:] != [b";"]
             if at_start and (found := re.match(rb"/\*!50001 SET character_set_client += (\w+)", line)):
                 self.charset = found[1].decode()
+            if at_start and (event := EVENT_ZONE.match(line)):
+                line = event[1] + self.zone.encode() + line[event.end():]
             if held or at_start and not in_program and CREATE.match(line):
                 held += line
             else:

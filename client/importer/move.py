@@ -165,7 +165,7 @@ class Move:
     def load_databases(self) -> None:
         for name, blocks in self.job.source.dumps([name for name in self.account.databases if name not in self.progress.loaded]):
             say(f"{self.account.name}: loading the database {name}")
-            dump = importer.dump.Dump(name, self.account.databases.keys() - {name})
+            dump = importer.dump.Dump(name, self.account.databases.keys() - {name}, self.account.time_zone)
             with importer.files.spool() as (file, packer):
                 packer.writelines(dump.adapted(blocks))
                 packer.close()

@@ -38,6 +38,7 @@ echo json_encode($found, JSON_INVALID_UTF8_SUBSTITUTE);"""
 LACKING = """foreach ($input as $i => [$kind, $name])
     if (!match ($kind) {
         'extension' => extension_loaded($name), 'folder' => is_dir($name) && is_writable($name), 'file' => file_exists($name),
+        'setting' => (ini_get_all()[$name]['access'] ?? 0) & INI_PERDIR,
         'program' => array_filter(str_contains($name, '/') ? [''] : explode(':', getenv('PATH')), fn($folder) => is_file("$folder/$name")),
     }) echo "$i ";"""
 
@@ -134,7 +135,10 @@ def check_pages(report: Report, transport: Transport, job: Job, hosts: dict[str,
 def check_needs(transport: Transport, job: Job) -> None:
     needs = {need: note for need, note in job.account.needs.items() if need[0] != "program" or job.keys.get("cron")}
     lacking = importer.move.run_php(transport, job.site, LACKING, list(needs)).split() if needs else []
-    job.account.not_moved[len(job.account.lost):0] = [note for number, note in enumerate(needs.values()) if str(number) in lacking]
+    notes = [(kind, note) for number, ((kind, _), note) in enumerate(needs.items()) if str(number) in lacking]
+    job.account.not_moved[len(job.account.lost):0] = [note for kind, note in notes if kind != "setting"]
+    for note in (note for kind, note in notes if kind == "setting"):
+        job.account.lose(note)
 
 
 def php_errors(transport: Transport, job: Job) -> list[str]:

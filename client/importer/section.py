@@ -1,12 +1,13 @@
 """The section of the cluster file for an imported account. The program itself checks it."""
 
+import posixpath
 import re
 from typing import Any
 
 import importer.files
 from connection import clusters
 from connection.clusters import ClientError
-from importer.account import SQL_NAME, Account, size_of
+from importer.account import SQL_NAME, Account, Roots, size_of
 from installation import cluster_file
 
 Keys = dict[str, list[str]]
@@ -45,6 +46,14 @@ def choose_limit(account: Account, key: str) -> list[str]:
     return [f"{-(-min(wanted, most) // MIB)}M"] if wanted > usual else []
 
 
+def given_roots(given: Keys) -> Roots:
+    def path(text: str) -> str:
+        return posixpath.normpath("/" + text.strip("\"'/"))
+
+    main = "".join(given.get("root", [])[-1:])
+    return Roots(main and path(main), [path(found[0]) for line in given.get("host-root", []) if (found := re.search(r'"[^"]*"$|\S+$', line))])
+
+
 def names_by_root(account: Account) -> dict[str, list[str]]:
     """Those of "" need no `host-root`. A wildcard with a root of its own would take them too."""
     main, names = account.roots[account.name], dict[str, list[str]]()
@@ -81,7 +90,7 @@ def keys_of(account: Account, given: Keys, summary: Summary, disk_bytes: int) ->
             "php-extensions": [" ".join(sorted(account.extensions))],
             "php": [f'"{name}={value}"' for name, value in account.ini.items()], "https": ["redirect"] * account.https_only,
             **{key: choose_limit(account, key) for key in LIMITS if key not in given},
-            "database-charset": ["latin1"] * account.latin1,
+            "database-charset": ["latin1"] * account.latin1, "time-zone": [account.time_zone],
             "quota": [] if "quota" in given else [f"{choose_quota(account, summary, disk_bytes) // MIB}M"],
             "cron": account.cron, "ssh-key": list(dict.fromkeys(account.ssh_keys)), **given,
             "databases": [" ".join(filter(None, account.databases))],
@@ -105,6 +114,11 @@ def find_site(summary: Summary, name: str) -> Summary | None:
 def is_section_of(section: str, name: str) -> bool:
     header = cluster_file.site_of(section)
     return (header.lower().removesuffix(".") if header.isascii() else clusters.ascii_name(header)) == name
+
+
+def zone_of(summary: Summary, name: str) -> str:
+    sections = [part for part in cluster_file.sections(summary["text"]) if is_section_of(part, name)]
+    return "".join(cluster_file.values("".join(sections), "time-zone")).strip("\"'")
 
 
 def is_closed(summary: Summary, name: str) -> bool:

@@ -18,7 +18,7 @@ import importer.tar
 from connection import clusters
 from connection.clusters import ClientError, UsageError
 from connection.command import Command
-from connection.dialog import confirm, say
+from connection.dialog import ask, confirm, say
 from connection.transport import Transport, printable
 from importer.account import Account
 from importer.exported import Arrival, Export
@@ -50,16 +50,18 @@ class Planner:
         self.removed, self.disk_bytes = listed["removed"], listed["disk_bytes"] or UNKNOWN_DISK_BYTES
         self.room = (listed["free_bytes"] if listed["disk_bytes"] else UNKNOWN_DISK_BYTES) - min(self.disk_bytes // 10, 10 << 30)
         self.planned: set[str] = set()
+        self.told_zone: str | None = None
         self.databases: set[str] | None = None
 
     def open_source(self, word: str) -> Source:
+        roots = importer.section.given_roots(self.given)
         if os.path.exists(word) or not importer.ssh.SOURCE.fullmatch(word):
-            archive = importer.cpanel.Archive(word)
+            archive = importer.cpanel.Archive(word, roots)
             if importer.exported.is_export(word):
                 return Export(word, archive.identity)
             return archive
         databases = " ".join(self.given.get("databases", [])).replace(",", " ").split()
-        return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases)
+        return importer.ssh.Server(word, self.transport.cluster.folder, self.site, databases, roots)
 
     def progress_of(self, source: Source, name: str) -> Progress:
         """Of a site that exists. Only the operator can say that another source is of the same customer: by `site=`, or by its file name."""
@@ -77,6 +79,24 @@ class Planner:
         """After the DNS change, the source lacks the new orders."""
         if progress.was_open and not progress.done and not importer.section.arrival_of(text, name) and not self.command.has("--force"):
             raise SiteExists(f"the site {name} is live, and has data that the source lacks; --force overwrites it")
+
+    def settle_zone(self, account: Account, exists: bool) -> None:
+        """Changes its `time_zone` from the old server's to the site's key. One answer holds for all sources that do not have it."""
+        usual = next((word.partition("=")[2] for word in self.summary["new_site"] if word.startswith("time-zone=")), "")
+        if "time-zone" in self.given:
+            account.time_zone = self.given["time-zone"][-1]
+        elif not account.time_zone and not exists:
+            if self.told_zone is None:
+                self.told_zone = ask(self.command, "Which time zone has the old server, such as Europe/Berlin or UTC?")
+            account.time_zone = self.told_zone
+        old = account.time_zone
+        if exists:
+            account.time_zone = importer.section.zone_of(self.summary, account.name)
+        elif "time-zone" not in self.given:
+            account.time_zone = "" if old == "UTC" and not usual else old or usual
+        if old.lower() != (zone := account.time_zone or "UTC").lower() and (old or not exists or not account.time_zone):
+            account.not_moved.insert(len(account.lost), f"THE TIME ZONE of the old server, which is {old or 'unknown'}: tasks, PHP and SQL now use "
+                                                        f"{zone}. If that is wrong, run `site set {account.name} time-zone={old or 'ZONE'}`")
 
     def check_databases(self, account: Account, given: Keys) -> None:
         """The cluster file does not name those of removed sites."""
@@ -99,6 +119,8 @@ class Planner:
         self.protect_live(account.name, progress, self.summary["text"])
         importer.section.check_names(self.summary, account, self.command.has("--force") or progress.done)
         given = source.choose_keys(account, self.given, self.command.has("--force")) if isinstance(source, Export) else self.given
+        if not isinstance(source, Export):
+            self.settle_zone(account, exists)
         keys = importer.section.keys_of(account, given, self.summary, self.disk_bytes)
         summary = importer.section.with_site(self.summary, account, keys)
         if isinstance(source, Export):

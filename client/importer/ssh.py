@@ -18,12 +18,14 @@ import importer.tar
 import importer.tasks
 from connection.clusters import ClientError, UsageError
 from connection.transport import ALWAYS, DEFAULTS, own_settings
-from importer.account import SQL_NAME, Account, checked, host_name
+from importer.account import SQL_NAME, Account, Roots, checked, host_name
+from importer.private import Privacy
 from importer.tar import BLOCK_BYTES, Entry
 
 SOURCE = re.compile(r"((?:[\w.-]+@)?\w[\w.-]*):(.*)")
 BEGIN = b"-- supervisor --\n"  # a login script may print before it
 MESSAGES_BYTES = 64 << 20
+USUAL_ROOTS, INDEX = ("public_html", "httpdocs", "htdocs"), re.compile(r"index\.(php|html?)")
 KINDS = {"f": tarfile.REGTYPE, "d": tarfile.DIRTYPE, "l": tarfile.SYMTYPE}
 PRELUDE = """\
 sql() { "$(command -v mariadb || echo mysql)" -NBre "$1"; }
@@ -39,6 +41,11 @@ if [ "$(getent passwd "$owner" | cut -d: -f6)" -ef . ]; then
   if [ "$owner" = "$(id -un)" ]; then crontab -l; else crontab -lu "$owner"; fi
 fi
 true"""
+# Those of the system and of the pages. Debian has a php.ini for each kind of server.
+ZONES = """\
+{ timedatectl show -p Timezone --value || readlink /etc/localtime || cat /etc/timezone; } | sed 's,.*/zoneinfo/\\(posix/\\)*,,'; printf '\\0'
+for ini in /etc/php/%s/fpm/php.ini /etc/php/%s/apache2/php.ini ''; do [ ! -f "$ini" ] || break; done
+php ${ini:+-c "$ini"} -r 'echo date_default_timezone_get();'; true"""
 # A login that may not read the server's accounts gets its own.
 GRANTS = """\
 { sql "SELECT DISTINCT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.db WHERE User <> '' AND Host <> '' AND '%s' LIKE Db" || echo CURRENT_USER; } |
@@ -50,10 +57,11 @@ SIZE = ("sql \"USE \\`%s\\`; SELECT COALESCE(SUM(DATA_LENGTH), 0), COALESCE(SUM(
 class Server:
     is_live = True
 
-    def __init__(self, source: str, folder: pathlib.Path, site: str, databases: list[str]) -> None:
+    def __init__(self, source: str, folder: pathlib.Path, site: str, databases: list[str], roots: Roots) -> None:
         self.identity, self.folder, self.site, self.databases = source, folder, site, databases
         self.host, _, path = source.partition(":")
         self.path = re.sub(r"^~/?", "", path) or "."
+        self.root, self.privacy = roots.main, Privacy(roots.others)
         self.room = 0
         self.needs_lock: set[str] = set()
         if not site:
@@ -87,15 +95,33 @@ class Server:
         with self._run(script) as output:
             return output.read(BLOCK_BYTES).decode("utf-8", "replace")
 
-    def _found(self, home: importer.files.Home) -> Iterator[tuple[str, str]]:
-        with self._run(r"find . -mindepth 1 -printf '%y %s %C@/%P\0'") as output:
+    def _found(self, home: importer.files.Home) -> Iterator[tuple[str, str, tarfile.TarInfo]]:
+        """Each path, with its stamp, and its mode, owners and target."""
+        with self._run(r"find . -mindepth 1 -printf '%y %s %C@/%m/%u/%g/%P//%l\0'") as output:
             rest = b""
             while len(rest) < BLOCK_BYTES and (block := output.read(BLOCK_BYTES)):
                 *lines, rest = (rest + block).split(b"\0")
-                for stamp, _, path in (line.decode("utf-8", "surrogateescape").partition("/") for line in lines):
-                    if home.takes(path := importer.tar.safe_path(path), KINDS.get(stamp[0], tarfile.FIFOTYPE)):
+                for line in lines:
+                    info = tarfile.TarInfo()
+                    stamp, mode, info.uname, info.gname, names = line.decode("utf-8", "surrogateescape").split("/", 4)
+                    path, _, info.linkname = names.partition("//")
+                    info.type, info.mode = KINDS.get(stamp[0], tarfile.FIFOTYPE), int(mode, 8)
+                    if home.takes(path := importer.tar.safe_path(path), info.type):
                         home.count(abs(int(stamp.split()[1])), self.room)
-                        yield path, "d" if stamp[0] == "d" else stamp[:80]
+                        yield path, "d" if stamp[0] == "d" else stamp[:80], info
+
+    def _main_root(self, names: Collection[str]) -> str:
+        """A folder that is no document root has backups and settings, which clients must not get."""
+        if root := self.root or next((f"/{name}" for name in USUAL_ROOTS if name in names), "/" * any(map(INDEX.fullmatch, names))):
+            return root
+        raise ClientError(f"found no {', '.join(USUAL_ROOTS)} or index file, expected root=/FOLDER; root=/ lets clients get all files")
+
+    def _take_zones(self, account: Account) -> None:
+        system, php = self._text(ZONES % (account.php, account.php)).split("\0", 1)
+        sql = self._text("sql 'SELECT @@GLOBAL.time_zone'").strip() if self.databases else ""
+        account.take_zones(system.strip(), sql, php.strip())
+        if sql.startswith(("+", "-")) and not sql.endswith(":00"):
+            account.lose(f"THE TIME ZONE {sql[:9]} of the database server: give its name as time-zone=")
 
     def _home(self, account: Account) -> importer.files.Home:
         return importer.files.Home(account, of_panel=self._text("[ ! -d .cpanel ] || echo yes") != "")
@@ -122,11 +148,17 @@ class Server:
         if self.databases:
             account.take_charset(self._text("sql 'SELECT @@character_set_server'").strip())
         code = importer.code.Code(account, files := self._home(account))
-        paths = {path for path, stamp in self._found(files) if "/" not in path or stamp[0] == "f" and importer.code.OF_FOLDER.search(path)}
-        account.roots[account.name] = next((f"/{name}" for name in ("public_html", "httpdocs", "htdocs") if name in paths), "/")
+        paths = set()
+        for path, _, info in self._found(files):
+            self.privacy.note(files, path, info)
+            if "/" not in path or info.isreg() and importer.code.OF_FOLDER.search(path):
+                paths.add(path)
+        account.roots[account.name] = self._main_root(paths)
         for entry in self.files(account, [path for path in paths if importer.code.OF_FOLDER.search(path)]):
             code.read(entry.path, entry)
         code.finish()
+        self.privacy.finish(account)
+        self._take_zones(account)
         importer.tasks.adapt(account, functools.cache(self._interpreter))
         account.leave("other databases than those of databases=NAME,NAME")
         account.leave("the certificate, the settings of the virtual host, and the cron jobs of other users")
@@ -134,7 +166,7 @@ class Server:
         return account
 
     def listing(self, account: Account) -> dict[str, str]:
-        return dict(self._found(self._home(Account())))
+        return {path: stamp for path, stamp, _ in self._found(self._home(Account()))}
 
     def files(self, account: Account, paths: Collection[str]) -> Iterator[Entry]:
         """tar exits with 1 if a file changes meanwhile. Its time has changed too, so the next import takes it again."""
@@ -143,7 +175,7 @@ class Server:
         if not missing:
             return
         with self._run("tar -cf - --null --no-recursion --hard-dereference --ignore-failed-read -T - || [ $? = 1 ]", names) as output:
-            for entry in importer.tar.entries(output):
+            for entry in self.privacy.kept(importer.tar.entries(output)):
                 if entry.path not in missing or (room := room - entry.info.size) < 0:
                     raise ClientError(f"the server has sent {entry.path!r}, which it had not listed so")
                 missing.remove(entry.path)

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 import socket
 import tarfile
 
@@ -159,6 +160,53 @@ def test_php_gets_its_settings_and_what_it_lacks_is_named(h):
     assert "imagick" in h.messages and "imagick" not in notes and "upload_tmp_dir" not in notes
 
 
+def test_php_values_hold_or_are_lost(h):
+    """With `php_value max_input_vars 5000`, a page got half of a form, and the result was `applied`."""
+    page = "<?= ini_get('max_input_vars'), ' ', ini_get('short_open_tag'), ' ', ini_get('precision');"
+    rules = ("php_value max_input_vars '5000'\nphp_flag register_globals off\n<IfModule mod_php7.c>\nphp_flag short_open_tag Off\n"
+             "php_value arg_separator.output ;\n</IfModule>\n<IfModule mod_php5.c>\nphp_value precision 5\nphp_value gone 1\n</IfModule>\n"
+             "<Files other.php>\nphp_value precision 7\n</Files>\n")
+    report, _ = move(h, "values", {"homedir/public_html/index.php": page, "homedir/public_html/.htaccess": rules,
+                                   "homedir/public_html/old/.htaccess": "php_value mbstring.func_overload 2\nphp_value precision 3\n"},
+                     code=1, php="ea-php74")
+    assert h.get("values.example") == (200, "5000 0 14") and report["result"] == "not-ready"
+    assert [line.split()[3] for line in report["lost"]] == ["arg_separator.output", "mbstring.func_overload"]
+
+
+def test_private_files_stay_private(h):
+    """A dump.sql of mode 640 was served."""
+    def owned(mode, group="modes", kind=tarfile.REGTYPE):
+        return {"mode": mode, "uname": "modes", "gname": group, "type": kind}
+
+    files = {"": owned(0o750, "nobody", tarfile.DIRTYPE), "dump.sql": owned(0o640), "shared.txt": owned(0o640, "users"), "run.php": owned(0o640),
+             "backups": owned(0o750, kind=tarfile.DIRTYPE), "backups/a.zip": "secret", "served.txt": owned(0o640, "nobody"),
+             "addon": owned(0o750, kind=tarfile.DIRTYPE), "addon/index.html": "addon", "up": link("../storage")}
+    report, notes = move(h, "modes", {f"homedir/public_html/{name}": file for name, file in files.items()}
+                         | {"homedir/storage/a.txt": owned(0o640), "homedir/storage/b.txt": "b", "homedir/other.txt": owned(0o640)},
+                         addons={"inner.example": "public_html/addon"})
+    private, public = ("dump.sql", "shared.txt", "backups/a.zip", "up/a.txt"), ("served.txt", "run.php", "up/b.txt")
+    assert {path: h.get("modes.example", f"/{path}")[0] for path in private + public} == dict.fromkeys(private, 403) | dict.fromkeys(public, 200)
+    assert h.get("inner.example") == (200, "addon")
+    assert re.findall("the access to '(.*?)'", notes) == ["public_html/backups", "public_html/dump.sql", "public_html/shared.txt", "storage/a.txt"]
+    h.type("supervisor -H hosting run modes.example -- sh -c 'chmod go+rX public_html/dump.sql public_html/backups'")
+    wait_for("the public files", lambda: [h.get("modes.example", f"/{path}")[0] for path in ("dump.sql", "backups/a.zip")] == [200, 200])
+    report, _ = move(h, "itk", {"homedir/public_html": owned(0o750, kind=tarfile.DIRTYPE), "homedir/public_html/a.css": owned(0o640)}, code=1)
+    assert "old web server probably had that group" in report["lost"][0]
+
+
+def test_the_time_zone_of_an_archive_is_given_asked_for_or_named_as_unknown(h):
+    event = ("DELIMITER ;;\n/*!50003 SET time_zone             = 'SYSTEM' */ ;;\n"
+             "CREATE EVENT e ON SCHEDULE AT '2036-07-01 03:00' DO DO 1 ;;\nDELIMITER ;")
+    page = ROWS.replace("* FROM t", "@@time_zone") % ("zone_db", "old", "zone_db")
+    archive = h.pack(account("zone", {"mysql/zone_db.sql": DUMP % event, "homedir/public_html/index.php": page}), "cpmove-zone.tar.gz")
+    assert "such as Asia/Tokyo" in h.imports(archive, "time-zone=Tokyo", code=1)[0]["error"]
+    h.type(f"printf 'Asia/Tokyo\\nyes\\n' | script -qec 'supervisor -H hosting site import {archive} quota=' /dev/null")
+    assert h.get("zone.example") == (200, "Asia/Tokyo")
+    dump = h.type("supervisor -H hosting database dump zone.example/zone_db")
+    assert re.search(r"time_zone += 'Asia/Tokyo'.*AT '2036-07-01 03:00:00'", dump, re.DOTALL)
+    assert "THE TIME ZONE of the old server, which is unknown: tasks, PHP and SQL now use UTC" in move(h, "nozone", {})[1]
+
+
 def test_the_scripts_of_cron_lines_run_or_are_named(h):
     home = h.home / "tasks"
     (home / "bin").mkdir(parents=True)
@@ -309,3 +357,23 @@ def test_an_import_by_ssh_is_repeated_for_the_changes(h, old, user, source):
     assert "OVERWRITE" in h.messages and "1 of 1 files" in h.messages and "@daily" not in h.state()[0] and user in h.state()[0]
     assert [h.get(site, path)[1] for path in ("/", "/d", "/upload")] == ["new", "file", "kept"] and h.get(site, "/--gone")[0] == 404
     assert "can't cd" in h.imports(f"{source}x", "site=x.example", code=1)[0]["error"]
+
+
+def test_an_import_by_ssh_keeps_the_time_zones_and_publishes_only_a_document_root(h, old):
+    old.add_domain("kim", "kim.example", "web")
+    old.add_database("kim", "kim_db")
+    with open(h.home / ".config/supervisor/clusters/hosting/ssh_config", "a") as file:
+        file.write(old.ssh_config("root"))
+    page = ROWS.replace("* FROM t", "@@time_zone") % ("kim_db", old_server.PASSWORD, "kim_db") + " echo ' ', date_default_timezone_get();"
+    old.run("echo '@daily true' | crontab -; cd web; cat > index.php; umask 027; touch dump.sql; mkdir d; umask 022; touch d/x", "kim", page)
+    old.run("ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime; echo date.timezone=Europe/Paris >> /etc/php/8.2/apache2/php.ini")
+    words = ("root@old:/home/kim", "site=kim.example", "databases=kim_db")
+    assert "expected root=" in h.imports(*words, code=1)[0]["error"]
+    notes = "\n".join(h.imports(*words, "root=/web")[0]["not_moved"])
+    assert h.get("kim.example") == (200, "Asia/Tokyo Europe/Paris") and "'web/dump.sql'" in notes and "TIME ZONE" not in notes
+    old.run("echo new > web/d/x", "kim")
+    h.imports(*words, "root=/web")
+    assert [h.get("kim.example", path)[0] for path in ("/dump.sql", "/d/x")] == [403, 403]
+    old.run("mysql -e \"SET GLOBAL time_zone = '-05:00'\"")
+    h.type(f"supervisor -H hosting site import {words[0]} site=other.example {words[2]} root=/web database-names=private", code=1)
+    assert "time-zone = Etc/GMT+5" in h.messages and "cron = CRON_TZ=Asia/Tokyo" in h.messages
