@@ -58,7 +58,8 @@ class Operated(Sites):
         if node.role == "data":
             services["under-nfs"] = "start = /bin/sleep infinity\nwhen = lease nfs\n"
         host_key = shipped_service("operator-host-key").replace("/etc/supervisor", tempfile.gettempdir())
-        return {**services, "network": TALKS.format("the link is up"), "php-cgi@": TALKS.format("hunter2"), "operator-host-key": host_key}
+        php = TALKS.format("hunter2") + "environment = %{share.no-htaccess}PLAIN=yes\n"  # or the key `htaccess` of a new site is refused
+        return {**services, "network": TALKS.format("the link is up"), "php-cgi@": php, "operator-host-key": host_key}
 
     def wait_well(self):
         def is_well():
