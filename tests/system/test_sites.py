@@ -106,7 +106,7 @@ def test_a_site_comes_changes_and_goes_and_no_other_one_notices():
             wait_for("the other file", lambda: said("c.example", "/public/file.txt", 443, **ben) == (200, "public C"))
 
             assert "stopped php-cgi@c.example" in reload_with(s, before)
-            wait_for("its end", lambda: said("c.example") == (200, "A"))
+            wait_for("its end", lambda: said("c.example")[0] == 404)
             assert "started php-cgi@c.example" in reload_with(s, before, SITE)
             wait_for("its return", lambda: said("c.example") == (200, "C 1003 134217728"))
             rounds = dict(visitor.seen)
