@@ -137,7 +137,7 @@ def test_a_backup_brings_nothing_back_of_what_the_nodes_keep(site):
 def test_what_a_site_brings_from_another_host_and_nobody_reads_is_named(site):
     ini = "; Wordfence WAF\nauto_prepend_file = '{}/wordfence-waf.php'\n"
     code, said = site.fill(SHARE, archive=tar((".htaccess", "Options -Indexes"), (".user.ini", ini.format("/var/www/shop"))))
-    assert code == 0 and "`supervisor import .htaccess`" in said, said
+    assert code == 0 and ".htaccess needs `htaccess = yes`" in said, said
     assert "another host's /var/www/shop/wordfence-waf.php, " in said and f"the site lies in /srv/{SHARE}/" in said, said
     code, said = site.fill(SHARE, "--replace", archive=tar((".user.ini", ini.format(f"/srv/{SHARE}")), ("a/.htaccess", "")))
     assert code == 0 and len(said.splitlines()) == 1, said
@@ -156,9 +156,11 @@ def test_each_htaccess_that_denies_is_named(site):
     """A shop's paid downloads became public without a word."""
     code, said = site.fill(f"{SHARE}/shop", archive=tar(
         ("paid/.htaccess", "deny from all"), ("a/b/.htaccess", "Require all denied"), ("cache/.htaccess", "AddType text/plain .log"),
+        ("logs/.htaccess", "RewriteEngine On\r\n  RewriteRule \\.log$ - [NC,F]\r\n"), ("wide/.htaccess", "\0".join("deny from all")),
+        ("blog/.htaccess", "# deny from all\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . /index.php [L]\nRedirect 301 /a /b"),
         ("huge/.htaccess", "#\n" * 200_000 + "deny from all"), ("linked/.htaccess", "", {"type": tarfile.SYMTYPE, "linkname": "../paid/.htaccess"})))
-    assert code == 0 and "4 .htaccess files deny access" in said, said
-    assert sorted(re.findall(r"(\S+)/.htaccess denies access", said)) == ["shop/a/b", "shop/huge", "shop/linked", "shop/paid"]
+    assert code == 0 and "6 .htaccess files have access rules" in said, said
+    assert sorted(re.findall(r"(\S+)/.htaccess has access rules", said)) == [f"shop/{name}" for name in "a/b huge linked logs paid wide".split()]
 
 
 def test_what_was_private_stays_private(site):

@@ -102,7 +102,6 @@ def test_an_alarm_names_the_site_and_the_file_only_if_more_may_be_closed_than_it
 
 
 def test_the_key_password_stands_for_a_files_password():
-    """`import` translates the one into the other."""
     with Front(sites(a="password = /team /.htpasswd", b="")) as node:
         for name, text in {".htpasswd": PASSWORDS, "team/.htaccess": PASSWORD, "team/a.txt": "text",
                            "team/boss/.htaccess": "Require user boss"}.items():

@@ -3,8 +3,7 @@
 #include "src/cli/verbs.h"
 
 static const struct verb verbs[] = {
-	{"import", cmd_import, "FILE|DIR", "translate a systemd unit or .htaccess file",
-	 .role = VERB_ADMIN},
+	{"import", cmd_import, "FILE", "translate a systemd unit", .role = VERB_ADMIN},
 	{0},
 };
 

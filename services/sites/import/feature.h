@@ -1,4 +1,4 @@
-/* Translates systemd units and .htaccess files: `supervisor import`. */
+/* Translates systemd units: `supervisor import`. */
 #ifndef SUPERVISOR_SERVICES_IMPORT_FEATURE_H
 #define SUPERVISOR_SERVICES_IMPORT_FEATURE_H
 

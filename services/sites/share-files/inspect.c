@@ -2,19 +2,19 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <regex.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/sites/import/htaccess.h"
 #include "src/site/served.h"
 #include "src/site/site.h"
 
 #define LEFT_OUT_NAMED 20
 #define DENIALS_NAMED  200
-#define HTACCESS_BYTES (1 << 18)
+#define HTACCESS_BYTES (1 << 15) /* a larger one closes its folder */
 #define SHOWN_BYTES    256	 /* of a path in a message */
 #define NO_TIME_S      315532800 /* 1980: older files are those of archives that keep no times */
 
@@ -70,18 +70,33 @@ static int leave_out(struct walk *walk, int fd, const char *name, const char *wh
 	return unlinkat(fd, name, 0);
 }
 
-/* A link, or a file that is too large to read, is assumed to deny. */
+/* Errs towards yes. The web node's access-rules.lua decides what the rules close. */
+static bool has_access_rules(const char *text)
+{
+	static const char pattern[] =
+		"^[^#a-z]*(require|deny|order|sslrequire|php_[a-z_]+[[:blank:]]+engine"
+		"|redirect[a-z]*[[:blank:]]+(4|5|gone)|rewritecond.*(cookie|remote_)"
+		"|rewriterule.*[[,] *(f|forbidden|g|gone|r[a-z]*=[45]..) *[],])";
+	regex_t rule;
+
+	if (regcomp(&rule, pattern, REG_EXTENDED | REG_ICASE | REG_NEWLINE | REG_NOSUB) != 0)
+		return true;
+	const bool found = regexec(&rule, text, 0, nullptr, 0) != REG_NOMATCH;
+	regfree(&rule);
+	return found;
+}
+
+/* A link, and a file that is too large or no text, are assumed to have rules. */
 static void note_htaccess(struct walk *walk, int fd, const struct stat *st, int depth)
 {
-	static char text[HTACCESS_BYTES];
-	const size_t size = served_read(fd, ".htaccess", text, sizeof(text));
+	static char text[HTACCESS_BYTES + 1];
 
+	text[served_read(fd, ".htaccess", text, HTACCESS_BYTES)] = '\0';
 	if (depth == 0)
-		note(walk, ".htaccess needs `htaccess = yes`; without it, `supervisor import "
-			   ".htaccess` translates simple rules for cluster.conf");
-	if (((off_t)size != st->st_size || htaccess_denies(text, size)) &&
+		note(walk, ".htaccess needs `htaccess = yes`");
+	if (((off_t)strlen(text) != st->st_size || has_access_rules(text)) &&
 	    walk->denials++ < DENIALS_NAMED)
-		note(walk, "%s denies access, and may close more here", walk->path);
+		note(walk, "%s has access rules, which may close more here", walk->path);
 }
 
 static void note_user_ini(const struct walk *walk, int fd)
@@ -181,7 +196,7 @@ int inspect_tree(int fd, struct inspection *inspection)
 		note(&walk, "%lu more were left out", walk.left_out - LEFT_OUT_NAMED);
 	if (walk.denials > 0)
 		note(&walk,
-		     "%lu .htaccess files deny access: their folders may be closed until "
+		     "%lu .htaccess files have access rules: their folders may be closed until "
 		     "the site has `htaccess = yes`",
 		     walk.denials);
 	if (walk.private > 0)

@@ -67,9 +67,6 @@ struct site_place web_site_place(const struct cluster_share *site);
 /* Adds the addresses from which the sites' own requests come, each once. False: out of memory. */
 bool web_php_sources(struct arena *arena, const struct cluster *cluster, struct words *sources);
 
-/* What to use instead of the key `header` for a header of that name; NULL: it is allowed. */
-const char *web_header_instead(const char *name, size_t length);
-
 extern const struct key web_top_keys[], web_site_keys[];
 extern const struct override_rule web_override_rules[];
 extern const struct variable web_variables[];

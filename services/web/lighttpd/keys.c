@@ -32,11 +32,6 @@ static const struct refused_name not_header[] = {
 	{0},
 };
 
-const char *web_header_instead(const char *name, size_t length)
-{
-	return refused_name_instead(not_header, name, length);
-}
-
 static bool read_name(const struct place *place, const char *text, char name[2 + HOST_BYTES])
 {
 	const size_t star = strncmp(text, "*.", 2) == 0 ? 2 : 0;
@@ -269,7 +264,7 @@ static bool set_header(struct parser *parser, const struct place *place, const c
 		value = words.count == 1 ? words.word[0] : value;
 	}
 	const size_t length = strspn(value, ALPHANUMERIC "-_"), size = strlen(value);
-	const char *instead = web_header_instead(value, length);
+	const char *instead = refused_name_instead(not_header, value, length);
 	if (length == 0 || value[length] != ':')
 		return place_expected(place, value,
 				      "NAME: VALUE, such as X-Frame-Options: SAMEORIGIN");
