@@ -14,7 +14,7 @@ VARIANT ?= static
 BUILD ?= build
 OUT := $(BUILD)/$(VARIANT)
 
-SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*/*.c))
+SOURCES := src/main.c supervisor.c $(sort $(wildcard src/*/*.c) $(wildcard services/*/*/*.c services/*/*/*/*.c))
 GENERATED := $(BUILD)/embedded.c $(BUILD)/version.c
 EMBEDDED := $(sort $(wildcard services/*/*/*.service) $(wildcard profiles/*.profile) \
 	$(wildcard services/*/*/*.in) $(wildcard image/php/*[0-9]))

@@ -61,7 +61,7 @@ def known():
 
 def main():
     os.chdir(TOP)
-    sources = ("src/*.c", "src/*/*.c", "services/*/*/*.c", "image/demo/switch/*.c")
+    sources = ("src/*.c", "src/*/*.c", "services/*/*/*.c", "services/*/*/*/*.c", "image/demo/switch/*.c")
     files = sys.argv[1:] or ["supervisor.c", *sorted(file for pattern in sources for file in glob.glob(pattern))]
     explained, found = known(), []
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", os.cpu_count() or 1))) as pool:

@@ -39,6 +39,11 @@ def includes(path):
     return [pathlib.Path(name) for name in re.findall(r'^#include "(.*)"', read(path), re.M)]
 
 
+def feature(path):
+    """The folder services/GROUP/NAME, which may have subfolders."""
+    return pathlib.Path(*path.parent.parts[:3])
+
+
 def layers():
     """Lowest first, as the table in src/README.md has them."""
     return re.findall(r"^\| `(\w+)/` \|", read("src/README.md").partition("## Layers")[2], re.M)
@@ -74,10 +79,10 @@ def groups():
 
 def groups_include_one_way():
     order = list(groups())
-    listed = {pathlib.Path("services", group, feature) for group, features in groups().items() for feature in features}
+    listed = {pathlib.Path("services", group, name) for group, names in groups().items() for name in names}
     for folder in sorted(listed ^ {path.parent for path in sources("services/*/*/*")}):
         yield f"services/README.md: {'lists the missing' if folder in listed else 'lacks the'} folder {folder}"
-    for path in sources("services/*/*/*.[ch]"):
+    for path in sources("services/**/*.[ch]"):
         later = order[order.index(path.parts[1]) + 1:] if path.parts[1] in order else []
         yield from (f"{path}: includes {name}, which is in a later group of services/README.md" for name in includes(path)
                     if name.parts[0] == "services" and name.parts[1] in later)
@@ -85,8 +90,8 @@ def groups_include_one_way():
 
 def features_form_no_cycle():
     graph = graphlib.TopologicalSorter()
-    for path in sources("services/*/*/*.[ch]"):
-        graph.add(str(path.parent), *(str(name.parent) for name in includes(path) if name.parent != path.parent))
+    for path in sources("services/**/*.[ch]"):
+        graph.add(str(feature(path)), *(str(feature(name)) for name in includes(path) if feature(name) != feature(path)))
     try:
         graph.prepare()
     except graphlib.CycleError as error:
@@ -95,7 +100,7 @@ def features_form_no_cycle():
 
 def features_are_listed():
     listed = re.findall(r"&(\w+)_feature,", read("supervisor.c"))
-    for folder in {path.parent for path in sources("services/*/*/*.c")}:
+    for folder in {feature(path) for path in sources("services/**/*.c")}:
         if folder.name.replace("-", "_") not in listed:
             yield f"{folder}: supervisor.c does not list its feature"
 
@@ -107,7 +112,7 @@ def symbols(paths, *options):
 def init_links_alone(build):
     lower = [pathlib.Path("src", name) for name in layers()[:layers().index("init") + 1]]
     objects = {True: [], False: []}
-    for path in [*sources("supervisor.c"), *sources("src/*/*.c"), *sources("services/*/*/*.c")]:
+    for path in [*sources("supervisor.c"), *sources("src/*/*.c"), *sources("services/**/*.c")]:
         objects[path.parent in lower].append(build / "static" / path.with_suffix(".o"))
     for name in sorted(symbols(objects[True], "--undefined-only") & symbols(objects[False], "--defined-only")):
         yield f"src/init or a lower layer needs {name}, which is defined above it"
@@ -152,7 +157,7 @@ def keys_are_in_manual(build, write):
 
 def variables_are_in_manual():
     page = read("docs/advanced/variables.md") + read("services/VARIABLES.md")
-    names = [name for path in [*sources("src/*/*.c"), *sources("services/*/*/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
+    names = [name for path in [*sources("src/*/*.c"), *sources("services/**/*.c")] for name in re.findall(r'\{"([^"]+)",\s+OF_[A-Z]+,', read(path))]
     if "node" not in names:
         yield "found no table of variables"
     yield from (f"services/VARIABLES.md: lacks %{{{name}}}" for name in names if f"`%{{{name}" + ("" if name.endswith(".") else "}") not in page)

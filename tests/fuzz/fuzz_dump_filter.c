@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "services/sites/database/dump_filter.h"
+#include "services/sites/database/dumps/dump_filter.h"
 #include "tests/fuzz/quiet.h"
 
 static size_t lines_of(const void *text, size_t size)

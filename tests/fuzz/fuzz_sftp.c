@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/node/ssh/sftp.h"
+#include "services/sites/ssh/sftp.h"
 
 static uint8_t bytes[SFTP_MESSAGE_BYTES];
 static struct sftp_message before, after;

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "services/sites/database/translate.h"
+#include "services/sites/database/accounts/translate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

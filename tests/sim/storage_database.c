@@ -9,7 +9,7 @@ static void start(struct storage_world *w, unsigned i)
 {
 	struct storage_server *s = &w->node[i].server;
 
-	/* services/sites/database/lock.h */
+	/* services/sites/database/server/lock.h */
 	if (!storage_completes(w, i) || !storage_lock(w, i, STORAGE_SERVER_LOCK))
 		return;
 	storage_trace(w, "%s starts the database server", storage_life(w, i));

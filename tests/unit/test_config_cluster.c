@@ -17,7 +17,7 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/storage/quota/feature.h"
 #include "services/sites/share-files/feature.h"
-#include "services/node/ssh/feature.h"
+#include "services/sites/ssh/feature.h"
 #include "src/clusterfile/parse.h"
 #include "src/clusterfile/sections.h"
 

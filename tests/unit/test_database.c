@@ -2,7 +2,7 @@
  * password. */
 #include "tests/unit/config_files.h"
 
-#include "services/sites/database/credentials.h"
+#include "services/sites/database/accounts/credentials.h"
 
 #define TOP "cluster = demo\nvoters = php1\n"
 #define REST                                                                       \

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "services/sites/database/error_log.h"
+#include "services/sites/database/repair/error_log.h"
 
 #define SIGNAL "[ERROR] /usr/sbin/mariadbd got signal 11 ;\n"
 #define REAL   "\nConnection ID (thread ID): 8\n"

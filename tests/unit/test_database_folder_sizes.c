@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "services/sites/database/folder_sizes.h"
+#include "services/sites/database/limits/folder_sizes.h"
 #include "src/base/small_file.h"
 #include "tests/unit/scratch_directory.h"
 

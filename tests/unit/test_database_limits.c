@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "services/sites/database/feature.h"
-#include "services/sites/database/limits.h"
 #include "services/php/php-cgi/feature.h"
+#include "services/sites/database/feature.h"
+#include "services/sites/database/limits/limits.h"
 #include "services/storage/quota/feature.h"
 
 #define GIB (1024 * MIB)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "services/sites/database/tables.h"
+#include "services/sites/database/server/tables.h"
 #include "tests/unit/scratch_directory.h"
 
 static void only_a_new_partitioned_table_is_a_reason(void **state)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "services/sites/database/dump_filter.h"
+#include "services/sites/database/dumps/dump_filter.h"
 
 /* What becomes of a whole dump; NULL: it is refused. */
 static char *translated(const char *dump)

@@ -48,7 +48,7 @@ static FILE *open_source(const char *name)
 		return fopen(name, "r");
 	snprintf(pattern, sizeof(pattern), "services/*/%s", name + 9);
 	if (strncmp(name, "services/php-cgi/", 17) == 0)
-		snprintf(pattern, sizeof(pattern), "services/php/*/%s", name + 17);
+		snprintf(pattern, sizeof(pattern), "services/*/*/%s", name + 17);
 	assert_int_equal(glob(pattern, 0, NULL, &found), 0);
 	assert_int_equal(found.gl_pathc, 1);
 	FILE *stream = fopen(found.gl_pathv[0], "r");

@@ -11,7 +11,7 @@
 #include "services/operation/monitor/digest.h"
 #include "services/operation/monitor/history.h"
 #include "services/operation/notify/ledger.h"
-#include "services/php/access-log/traffic.h"
+#include "services/web/access-log/traffic.h"
 #include "src/syntax/moment.h"
 #include "src/worker/alarms.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "services/operation/operator/roles.h"
-#include "services/node/ssh/command.h"
+#include "src/syntax/command_line.h"
 
 static void expect_role(enum operator_role role, const char *const command[])
 {

@@ -6,10 +6,10 @@
 
 #include <cmocka.h>
 
-#include "services/sites/database/limits.h"
-#include "services/sites/database/sizes.h"
-#include "services/storage/drbd/sizes.h"
 #include "services/nfs/nfsd/sizes.h"
+#include "services/sites/database/limits/limits.h"
+#include "services/sites/database/server/sizes.h"
+#include "services/storage/drbd/sizes.h"
 
 static void a_small_or_unknown_machine_gets_the_least(void **state)
 {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "services/node/ssh/ssh_key.h"
+#include "services/sites/ssh/ssh_key.h"
 
 #define ED25519 "AAAAC3NzaC1lZDI1NTE5AAAAIPJ4rGPwU4yMI2LzcJV4S4jZWU+UqUG1jYGYmXkfGGzN"
 

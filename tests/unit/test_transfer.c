@@ -17,8 +17,8 @@
 
 #include <cmocka.h>
 
-#include "services/node/ssh/command.h"
-#include "services/node/ssh/pump.h"
+#include "services/sites/ssh/command.h"
+#include "services/sites/ssh/pump.h"
 
 static char place[PATH_MAX];
 static struct uploads uploads;

@@ -30,7 +30,6 @@
 #include "services/node/address/finish.h"
 #include "services/node/hetzner/feature.h"
 #include "services/node/network/feature.h"
-#include "services/node/ssh/feature.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/cli/client.h"
@@ -356,7 +355,8 @@ static int hold(const struct worker_context *context, const struct cluster_addre
 		log_warn("netlink socket");
 	keeper.members = run ? client_watch(run) : -1;
 	keep_until_stopped(&keeper);
-	return finish_visits(wanted, ssh_settings(context->cluster)->port, keeper.link.index)
+	return finish_visits(wanted, network_settings(context->cluster)->ssh_port,
+			     keeper.link.index)
 		       ? del(self, wanted)
 		       : lose(self, wanted);
 }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "services/node/network/lockout.h"
-#include "services/node/ssh/feature.h"
 #include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
@@ -126,6 +125,18 @@ static const struct key member_keys[] = {
 };
 
 #define AT(member) offsetof(struct network_settings, member)
+static bool set_ssh_port(struct parser *parser, const struct place *place, const char *value)
+{
+	int64_t port;
+
+	if (!value_number(place, value, 1, 65535, &port))
+		return false;
+	if (port == 80 || port == 443)
+		return place_expected(place, value, "a port that is not the web server's");
+	network_settings(parser->cluster)->ssh_port = (uint16_t)port;
+	return true;
+}
+
 static const struct key top_keys[] = {
 	{"network", "`plain`",
 	 "`wireguard`: the nodes talk through an encrypted tunnel, and have a firewall", 0,
@@ -145,10 +156,12 @@ static const struct key top_keys[] = {
 	{"private-networks", "`closed` with the tunnel",
 	 "`open`: the firewall lets sites connect to private IPv4 addresses", 0, KIND_EITHER,
 	 .at = AT(closes_private), .words = "open closed"},
+	{"ssh-port", "`22`", "TCP port for SFTP and rsync at the web address", .set = set_ssh_port},
 	{0},
 };
 
-static const struct network_settings defaults = {.port = 7948, .closes_private = true};
+static const struct network_settings defaults = {
+	.port = 7948, .ssh_port = 22, .closes_private = true};
 
 /* NULL: nothing. */
 static const char *node_problem(const struct cluster *cluster, size_t index)
@@ -338,7 +351,7 @@ static bool read_public_ports(struct expansion *e)
 {
 	return !has_role(e, "web") ||
 	       (variable_add(e, "80") && variable_add(e, "443") &&
-		variable_add_number(e, ssh_settings(e->cluster)->port) && read_health(e));
+		variable_add_number(e, network_settings(e->cluster)->ssh_port) && read_health(e));
 }
 
 static bool read_operator_from(struct expansion *e)

@@ -35,7 +35,7 @@ struct network_node {
 
 struct network_settings {
 	bool wireguard, closes_private;
-	uint16_t port, health_port;
+	uint16_t port, health_port, ssh_port;
 	struct words operator_from, sites_may_reach;
 	struct network_node *nodes; /* NULL: no node has one of our keys */
 };

@@ -15,7 +15,7 @@
 #include "services/operation/backup/site_database.h"
 #include "services/operation/backup/suspend.h"
 #include "services/operation/backup/task.h"
-#include "services/sites/database/scratch.h"
+#include "services/sites/database/dumps/scratch.h"
 #include "services/sites/mail/folder.h"
 #include "services/storage/scrub/walk.h"
 #include "src/base/log.h"

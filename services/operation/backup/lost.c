@@ -7,7 +7,7 @@
 #include "services/operation/backup/record.h"
 #include "services/operation/backup/site_database.h"
 #include "services/operation/backup/task.h"
-#include "services/sites/database/extra.h"
+#include "services/sites/database/accounts/extra.h"
 #include "services/sites/database/feature.h"
 #include "src/syntax/moment.h"
 

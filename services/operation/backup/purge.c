@@ -10,11 +10,11 @@
 #include "services/operation/backup/restic.h"
 #include "services/operation/backup/site_database.h"
 #include "services/operation/backup/task.h"
-#include "services/php/access-log/archive.h"
-#include "services/web/certificates/pair.h"
 #include "services/sites/mail/count.h"
 #include "services/sites/mail/journal.h"
 #include "services/sites/share-files/seed.h"
+#include "services/web/access-log/archive.h"
+#include "services/web/certificates/pair.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
 

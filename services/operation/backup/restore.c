@@ -10,20 +10,20 @@
 
 #include "services/operation/backup/changeover.h"
 #include "services/operation/backup/clone.h"
+#include "services/operation/backup/jobs.h"
 #include "services/operation/backup/kept.h"
 #include "services/operation/backup/proof.h"
 #include "services/operation/backup/purged.h"
 #include "services/operation/backup/request.h"
-#include "services/operation/backup/snapshot.h"
 #include "services/operation/backup/site_database.h"
-#include "services/sites/database/extra.h"
+#include "services/operation/backup/snapshot.h"
+#include "services/sites/database/accounts/extra.h"
+#include "services/sites/database/accounts/name.h"
 #include "services/sites/database/feature.h"
-#include "services/sites/database/name.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/cli/answer.h"
 #include "src/site/served.h"
-#include "services/operation/backup/jobs.h"
 
 #define NEW_SITE_S 600
 

@@ -6,7 +6,7 @@
 
 #include "services/operation/dashboard/markup.h"
 #include "services/operation/monitor/history.h"
-#include "services/php/access-log/traffic.h"
+#include "services/web/access-log/traffic.h"
 #include "src/cli/client.h"
 #include "src/site/site.h"
 

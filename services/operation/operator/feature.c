@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "services/node/network/feature.h"
-#include "services/node/ssh/feature.h"
-#include "services/node/ssh/ssh_key.h"
+#include "services/sites/ssh/ssh_key.h"
 #include "src/cli/commands.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
@@ -116,7 +115,7 @@ static const char *port_user(const struct cluster *cluster, uint16_t port)
 		return "gossip-port";
 	if (port == network_settings(cluster)->health_port)
 		return "health-port";
-	return port == ssh_settings(cluster)->port ? "ssh-port" : NULL;
+	return port == network_settings(cluster)->ssh_port ? "ssh-port" : NULL;
 }
 
 static void resolve(struct parser *parser)

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "services/operation/operator/feature.h"
-#include "services/node/ssh/handover.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/worker/handover.h"
 
 #define SOCKET "/run/operator.sock"
 

@@ -20,8 +20,6 @@
 
 #include "services/operation/operator/feature.h"
 #include "services/operation/operator/record.h"
-#include "services/node/ssh/command.h"
-#include "services/node/ssh/handover.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
@@ -30,8 +28,10 @@
 #include "src/cli/confirm.h"
 #include "src/cli/verbs.h"
 #include "src/process/clients.h"
+#include "src/syntax/command_line.h"
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
+#include "src/worker/handover.h"
 #include "src/worker/worker.h"
 
 #define INPUT	      "--input="

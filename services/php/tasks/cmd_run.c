@@ -5,14 +5,13 @@
 #include <unistd.h>
 
 #include "services/php/tasks/feature.h"
-#include "services/node/ssh/door.h"
-#include "services/node/ssh/handover.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
-#include "src/site/wake.h"
 #include "src/cli/options.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/current.h"
+#include "src/site/wake.h"
+#include "src/worker/handover.h"
 
 /* So that command_split() and a shell give the same word. */
 static void put_quoted(FILE *to, const char *word)
@@ -47,7 +46,7 @@ int cmd_run(int argc, char **argv)
 				   options.argument[1]);
 	if (options.json)
 		return usage_error(argv[0], "found --json, but the output is the script's own");
-	snprintf(path, sizeof(path), DOOR_PHP_SOCKETS "%s", site);
+	snprintf(path, sizeof(path), HANDOVER_COMMAND_SOCKETS "%s", site);
 	const int fd = wake_and_connect(site, path);
 	if (fd < 0) {
 		log_warn("expected a php node that serves the site %s: %s", site, path);

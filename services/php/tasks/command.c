@@ -8,18 +8,18 @@
 #include <unistd.h>
 #include <string.h>
 
+#include "services/php/shell/feature.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/orphans.h"
 #include "services/php/tasks/task_ini.h"
-#include "services/php/shell/feature.h"
-#include "services/node/ssh/command.h"
-#include "services/node/ssh/handover.h"
-#include "services/node/ssh/site_mode.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
+#include "src/site/site_mode.h"
+#include "src/syntax/command_line.h"
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
+#include "src/worker/handover.h"
 
 #define CLIENTS_MAX 8
 #define LOOK_MS	    500 /* SIGCHLD usually ends the wait sooner */

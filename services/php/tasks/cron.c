@@ -16,18 +16,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "services/php/shell/feature.h"
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/results.h"
 #include "services/php/tasks/shell_task.h"
 #include "services/php/tasks/task_ini.h"
 #include "services/php/tasks/turn.h"
-#include "services/php/shell/feature.h"
-#include "services/node/ssh/site_mode.h"
 #include "src/base/arena.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
+#include "src/site/site_mode.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS 1000 /* for the end of a task */

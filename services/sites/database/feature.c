@@ -3,9 +3,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "services/sites/database/credentials.h"
-#include "services/sites/database/extra_keys.h"
-#include "services/sites/database/limits.h"
+#include "services/sites/database/accounts/credentials.h"
+#include "services/sites/database/accounts/extra_keys.h"
+#include "services/sites/database/limits/limits.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"

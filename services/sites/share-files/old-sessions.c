@@ -25,15 +25,15 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/sites/share-files/feature.h"
 #include "services/sites/share-files/old-sessions.h"
-#include "services/node/ssh/uploads.h"
+#include "services/sites/ssh/uploads.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
-#include "src/site/served.h"
-#include "src/site/serving.h"
 #include "src/site/carry.h"
 #include "src/site/quarantine.h"
-#include "src/worker/worker.h"
+#include "src/site/served.h"
+#include "src/site/serving.h"
 #include "src/site/visits.h"
+#include "src/worker/worker.h"
 
 #define MINUTE_MS	 60000
 #define PASSES_AFTER_USE 2  /* longer than the usual life of a session */
@@ -95,7 +95,7 @@ static bool is_php(const char *name)
 	       (strncmp(name, "php", 3) == 0 && strlen(name) == 9);
 }
 
-/* What lies in PARTIAL, whoever called it so (services/node/ssh/). */
+/* What lies in PARTIAL, whoever called it so (services/sites/ssh/). */
 static bool is_partial(const char *name)
 {
 	return *name;

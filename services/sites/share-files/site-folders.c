@@ -12,14 +12,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "services/node/ssh/uploads.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/turn.h"
-#include "services/sites/database/copy.h"
+#include "services/sites/database/accounts/name.h"
+#include "services/sites/database/dumps/copy.h"
 #include "services/sites/database/feature.h"
-#include "services/sites/database/name.h"
 #include "services/sites/mail/folder.h"
 #include "services/sites/share-files/feature.h"
+#include "services/sites/ssh/uploads.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/budget.h"
