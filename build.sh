@@ -164,7 +164,7 @@ main() {
 		;;
 	format)
 		need_packages test
-		git ls-files '*.c' '*.h' | xargs clang-format -i
+		tests/layout.sh -i
 		build
 		tests/structure.py "$BUILD" --write
 		;;

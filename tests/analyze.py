@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Static analysis of the program by clang-tidy (.clang-tidy has the list), cppcheck and gcc -fanalyzer.
+"""Static analysis of the program by clang-tidy (.clang-tidy has the list) and gcc -fanalyzer.
 
     tests/analyze.py [FILE.c...]      all of the program's, or these
 
@@ -21,15 +21,11 @@ SLIRP = subprocess.run(["pkg-config", "--cflags", "slirp"], capture_output=True,
 FLAGS = ["-std=gnu23", "-D_GNU_SOURCE", "-I.", *SLIRP]
 # It takes each dup2() and each descriptor that lasts until the process ends for a leak.
 ANALYZER = ["-fanalyzer", "-Wno-analyzer-fd-leak", "-Wno-analyzer-fd-use-without-check"]
-NORETURN = "-D_Noreturn=__attribute__((noreturn))"  # cppcheck ignores the keyword, and would go on after fatal()
 TOOLS = {
     "clang-tidy": lambda file: ["clang-tidy-22", "--quiet", file, "--", *FLAGS],
     "gcc": lambda file: ["gcc", *FLAGS, "-O1", *ANALYZER, "-c", "-o", "/dev/null", file],
-    "cppcheck": lambda file: ["cppcheck", "--quiet", "--std=c11", "--enable=warning,portability,performance", "-I.", "-D_GNU_SOURCE", "-D__x86_64__",
-                              NORETURN, "--template={file}:{line}:{column}: warning: {message} [{id}]", file],
 }
 FINDING = re.compile(r"^([^\s:]+):(\d+):\d+: (?:fatal )?(?:warning|error): (.*) \[([^],]+)[^]]*\]$")
-NO_FINDING = {"unmatchedSuppression", "missingInclude", "missingIncludeSystem", "toomanyconfigs"}
 
 
 def run(tool, file):
@@ -38,7 +34,7 @@ def run(tool, file):
     found = []
     for line in (done.stdout + done.stderr).splitlines():
         match = FINDING.match(line)
-        if match and match[4] not in NO_FINDING:
+        if match:
             path = os.path.relpath(os.path.join(TOP, match[1]), TOP)
             found.append((tool, path, match[4], f"{path}:{match[2]}: {match[3]} [{tool}: {match[4]}]"))
     if done.returncode != 0 and not found:

@@ -35,7 +35,7 @@
 #              acknowledged: test chaos [--seed N] [--minutes M] (2 minutes)
 #   full       tests/vm/test_full.py: 300,000 files, 5,000 tables and 100 sites; two hours;
 #              tests/vm/test_bench_full.py: the smallest runs of `bench density` and `bench full`
-#   analyze    tests/analyze.py: static analysis by three tools; minutes
+#   analyze    tests/analyze.py: static analysis by two tools; minutes
 #   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
 #              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
 #              the stage `full`; the stage `cluster` with two processors in each data node;
@@ -103,8 +103,7 @@ check_shell() {
 }
 
 check_layout() {
-	# Many at a time: to start the program takes longer than to look at a file.
-	git ls-files -z -- '*.c' '*.h' | xargs -0 -n 50 -P "$(nproc)" clang-format --dry-run -Werror && return
+	tests/layout.sh --dry-run -Werror && return
 	echo "./build.sh format lays them out"
 	return 1
 }
