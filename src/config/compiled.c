@@ -10,12 +10,9 @@
 #define ANY		INT64_MAX
 
 /* Rows for the members of T. */
-#define ROW(m, ...)                                                                      \
-	{                                                                                \
-#m, offsetof(T, m), sizeof(__typeof__(((T *)0)->m)), .kind = __VA_ARGS__ \
-	}
-#define LOCAL(m)		ROW(m, CODEC_LOCAL)
-#define BYTES(m)		ROW(m, CODEC_BYTES)
+#define ROW(m, ...) {#m, offsetof(T, m), sizeof(__typeof__(((T *)0)->m)), .kind = __VA_ARGS__}
+#define LOCAL(m)    ROW(m, CODEC_LOCAL)
+#define BYTES(m)    ROW(m, CODEC_BYTES)
 #define RANGE(m, from, to)	ROW(m, CODEC_NUMBER, .least = (from), .most = (to))
 #define UP_TO(m, to)		RANGE(m, 0, to)
 #define BOOL(m)			RANGE(m, 0, 1)
@@ -32,10 +29,7 @@
 	{                                                                 \
 		NAME_OF(type), sizeof(type), (const struct codec_field[]) \
 		{                                                         \
-			__VA_ARGS__                                       \
-			{                                                 \
-				0                                         \
-			}                                                 \
+			__VA_ARGS__{0}                                    \
 		}                                                         \
 	}
 /* Each row ends with a comma. */

@@ -116,8 +116,8 @@ static bool drop_capabilities(void)
 
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "LOAD takes an argument's lower half");
 
-#define LOAD(member)	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
-#define RETURN(what)	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_##what)
+#define LOAD(member) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
+#define RETURN(what) BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_##what)
 #define IF(test, k, length) BPF_JUMP(BPF_JMP | (test) | BPF_K, k, 0, length)
 #define ALLOW(call)	    IF(BPF_JEQ, SYS_##call, 1), RETURN(ALLOW)
 #define ALLOW_WITHOUT(call, argument, bits)                                      \

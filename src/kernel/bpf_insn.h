@@ -4,10 +4,8 @@
 
 #include <linux/bpf.h>
 
-#define INSN(operation, to, from, offset, immediate)             \
-	{                                                        \
-		(operation), (to), (from), (offset), (immediate) \
-	}
+#define INSN(operation, to, from, offset, immediate) \
+	{(operation), (to), (from), (offset), (immediate)}
 #define LOAD(size, to, from, at) INSN(BPF_LDX | BPF_MEM | (size), to, from, at, 0)
 #define STORE(to, at, from)	 INSN(BPF_STX | BPF_MEM | BPF_DW, to, from, at, 0)
 #define MOVE(to, from)		 INSN(BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0)

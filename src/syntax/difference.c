@@ -12,7 +12,7 @@ struct side {
 		const char *section, *line;
 		int place;
 		bool both; /* the other side has it, too */
-	} * said;
+	} *said;
 };
 
 static bool add(struct arena *arena, struct side *side, const char *section, const char *line)

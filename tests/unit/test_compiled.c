@@ -305,7 +305,7 @@ static void test_each_wrong_service_is_refused(void **state)
 	REFUSED(b->slice.name = "s/..", "slice");
 	REFUSED(b->runtime_directories.word[0] = (char *)"..", "runtime_directories");
 	REFUSED(b->requires[0] = 2, "requires");
-	REFUSED((b->requires[1] = b->requires[0], b -> requires_count = 2), "requires");
+	REFUSED((b->requires[1] = b->requires[0], b->requires_count = 2), "requires");
 	REFUSED(c->service[1].wants[0] = UINT16_MAX, "wants");
 	REFUSED((b->conflicts = (uint16_t[]){3}, b->conflicts_count = 1), "conflicts");
 	REFUSED(b->pool = 0, "pool");

@@ -57,10 +57,7 @@ struct row {
 	const char *redirect, *expected;
 };
 
-#define ROW(redirect, expected)              \
-	{                                    \
-		__LINE__, redirect, expected \
-	}
+#define ROW(redirect, expected) {__LINE__, redirect, expected}
 
 static const struct row rows[] = {
 	ROW("/old /new", "\"(?#0)^\\Q/old\\E(?:\\?|$)\" => \"/new${qsa}\""),

@@ -10,7 +10,7 @@
 #include "src/init/lock_down.h"
 
 #define BIT(capability) (UINT64_C(1) << (capability))
-#define SSH_KEY		"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB"
+#define SSH_KEY "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB"
 #define NODES                                                                                    \
 	"cluster = demo\nvoters = data php web\nnetwork = wireguard\n" NODE(                     \
 		"data", "11", KEY_2) "disk = serial:data\n" NODE("php", "21",                    \

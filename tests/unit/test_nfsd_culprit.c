@@ -13,11 +13,11 @@
 
 #include "services/nfs/nfsd/culprit.h"
 
-#define OOPS		  "Oops: invalid opcode: 0000 [#1] PREEMPT SMP NOPTI\n"
-#define PANIC		  "Kernel panic - not syncing: why\n"
-#define CPU(name)	  "CPU: 1 UID: 0 PID: 412 Comm: " name " Tainted: G           OE      6.12.124\n"
-#define TRACE(lines)	  "Call Trace:\n <TASK>\n" lines " kthread+0xcf/0x100\n </TASK>\n"
-#define IN(function)	  " " function "+0x1a/0x2b0 [ocfs2]\n"
+#define OOPS	     "Oops: invalid opcode: 0000 [#1] PREEMPT SMP NOPTI\n"
+#define PANIC	     "Kernel panic - not syncing: why\n"
+#define CPU(name)    "CPU: 1 UID: 0 PID: 412 Comm: " name " Tainted: G           OE      6.12.124\n"
+#define TRACE(lines) "Call Trace:\n <TASK>\n" lines " kthread+0xcf/0x100\n </TASK>\n"
+#define IN(function) " " function "+0x1a/0x2b0 [ocfs2]\n"
 #define TASK(name, lines) "task:" name "    state:D stack:0     pid:412   ppid:2\n" TRACE(lines)
 
 #define SLEEPS	    IN("schedule_timeout") IN("ocfs2_setattr")

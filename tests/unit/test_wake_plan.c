@@ -12,18 +12,10 @@
 #define NOW_MS 100000
 #define SITES  3
 
-#define WANTED(since)                \
-	{                            \
-		.wanted_ms = (since) \
-	}
-#define ASLEEP(used)                              \
-	{                                         \
-		.asleep = true, .used_ms = (used) \
-	}
-#define AWAKE(woke, used)                                                                      \
-	{                                                                                      \
-		.awake = true, .changed_ms = (woke), .used_ms = (used), .until_ms = NOW_MS + 1 \
-	}
+#define WANTED(since) {.wanted_ms = (since)}
+#define ASLEEP(used)  {.asleep = true, .used_ms = (used)}
+#define AWAKE(woke, used) \
+	{.awake = true, .changed_ms = (woke), .used_ms = (used), .until_ms = NOW_MS + 1}
 
 /* On a node of 1 GiB, whose reserve is 128 MiB. A letter for each site. */
 static const char *verdicts_with(enum swap_state swap, uint64_t available_mib,

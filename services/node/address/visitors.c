@@ -619,7 +619,7 @@ static int open_all(struct desk *desk, const struct worker_context *context)
 
 	for (size_t i = 0; i < cluster->address_count; i++)
 		if (network_is_public(cluster, &cluster->address[i]))
-	public = &cluster->address[i];
+			public = &cluster->address[i];
 	if (netlink_open(&desk->changes, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR) < 0 ||
 	    netlink_open(&desk->route, 0) < 0) {
 		log_warn("netlink socket");

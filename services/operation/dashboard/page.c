@@ -7,7 +7,7 @@
 #include "src/syntax/moment.h"
 
 #define PROBLEMS_SHOWN 100
-#define TICK_S	       5 /* the page changes at least so often, by which its script knows that it lives */
+#define TICK_S 5 /* the page changes at least so often, by which its script knows that it lives */
 
 static bool lacks_php(const struct view *view)
 {

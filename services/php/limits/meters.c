@@ -363,7 +363,7 @@ static bool attach(struct code *code, struct target target)
 	load.attach_btf_id = (uint32_t)target.btf_id;
 	load.insns = (uintptr_t)code->insn;
 	load.insn_cnt = (uint32_t)code->count;
-	load.license = (uintptr_t) "Dual BSD/GPL"; /* these hooks take no other programs */
+	load.license = (uintptr_t)"Dual BSD/GPL"; /* these hooks take no other programs */
 	code->count = 0;
 	const int program = bpf_call(BPF_PROG_LOAD, &load);
 	const bool attached = program >= 0 && link_program(program, &target) >= 0;

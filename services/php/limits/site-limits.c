@@ -40,8 +40,8 @@
 #include "src/worker/metrics.h"
 #include "src/config/config.h"
 
-#define INTERVAL_MS	   5000
-#define SITES_MAX	   (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
+#define INTERVAL_MS 5000
+#define SITES_MAX   (2 * (SITES_STANDING_MAX + AWAKE_MAX)) /* removed ones may still be stopping */
 #define PACKETS_PER_SOCKET 4  /* of UDP in a second; by default at most 70 Mbit/s */
 #define FULL_WITH_LESS	   10 /* a tenth is free */
 

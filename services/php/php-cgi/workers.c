@@ -1,7 +1,7 @@
 #include "services/php/php-cgi/workers.h"
 
-#define MIB	       (1ULL << 20)
-#define NODE_BYTES     (140 * MIB) /* the image, PHP's code, the kernel's tables, the node's services */
+#define MIB	   (1ULL << 20)
+#define NODE_BYTES (140 * MIB) /* the image, PHP's code, the kernel's tables, the node's services */
 #define NODE_DIVISOR   16 /* and this part of the machine: the kernel's free reserve and caches */
 #define TOTAL_MIN      (48 * MIB)   /* idle workers, their compile cache, and a small page */
 #define TOTAL_MAX      (2048 * MIB) /* WORKERS_MAX busy workers, their compile cache, and /tmp */

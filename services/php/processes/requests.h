@@ -16,7 +16,7 @@ struct requests {
 	struct connection {
 		unsigned long inode;
 		unsigned long port; /* 0: it comes from the site's Apache */
-	} * all;
+	} *all;
 };
 
 /* The inode of that connection, or 0. `pages`: all processes of the site's service php-cgi@. */

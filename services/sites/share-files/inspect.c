@@ -121,7 +121,7 @@ static int set_mode(struct walk *walk, int fd, const char *name, const struct st
 	const bool private = (st->st_mode & read_bits & 0077) == 0;
 	const mode_t mode = (st->st_mode & 0755) | 0200 | (read_bits & (private ? 0700 : 0770));
 
-	if (private && walk->private ++ == 0)
+	if (private && walk->private++ == 0)
 		memcpy(walk->first_private, walk->path, sizeof(walk->path));
 	return (st->st_mode & 07777) == mode ? 0 : fchmodat(fd, name, mode, 0);
 }

@@ -45,7 +45,7 @@
 #define REST_HOURS_MAX	 23
 #define SETTINGS_BYTES	 65536 /* of a .user.ini that is read */
 #define FOLDERS_MAX	 1000  /* of a site that are looked into for one */
-#define JUMP_S		 10 /* a clock that differs by so much from one that only goes on has jumped */
+#define JUMP_S 10 /* a clock that differs by so much from one that only goes on has jumped */
 
 static uint64_t steady_ms; /* since when this machine's clock made no jump, by loop_now_ms() */
 

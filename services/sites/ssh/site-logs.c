@@ -31,7 +31,7 @@ struct log {
 	struct entry {
 		const char *text;
 		size_t number;
-	} * entry;
+	} *entry;
 };
 
 static void add_lines(struct log *log, FILE *from)

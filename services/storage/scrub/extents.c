@@ -16,10 +16,10 @@
 #include "src/base/tree.h"
 
 #define BATCH_EXTENTS 128
-#define PIECE_BYTES   (UINT64_C(4) << 20) /* the site's own access to the file waits for one piece */
-#define FREE_PERCENT  12		  /* stays free: more than the alarm `nearly-full` needs */
-#define RECALL_TRIES  50
-#define RECALL_MS     100
+#define PIECE_BYTES  (UINT64_C(4) << 20) /* the site's own access to the file waits for one piece */
+#define FREE_PERCENT 12			 /* stays free: more than the alarm `nearly-full` needs */
+#define RECALL_TRIES 50
+#define RECALL_MS    100
 
 /* Calls `each` for the shared extents until it returns other than 0. Returns that, or -1 with errno. */
 static int each_shared(int file, int (*each)(int file, const struct fiemap_extent *extent))

@@ -15,8 +15,8 @@
 #define ARCHIVE		  ".access-logs"
 #define ARCHIVE_DAYS	  31
 #define ARCHIVE_DAY_BYTES sizeof("2026-12-24")
-#define ARCHIVE_CUT	  '!' /* follows TIME in the last line of a file that has reached its limit */
-#define DAY_S		  86400L
+#define ARCHIVE_CUT '!' /* follows TIME in the last line of a file that has reached its limit */
+#define DAY_S	    86400L
 
 /* Returns `text`. */
 const char *archive_day(time_t time, char text[ARCHIVE_DAY_BYTES]);

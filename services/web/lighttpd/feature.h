@@ -11,7 +11,7 @@ extern const struct feature lighttpd_feature;
 
 #define PASSWORD_FILE_MAX   200
 #define LOGIN_LIMIT_DEFAULT "30/300000"
-#define FOR_NOW		    "302:" /* before the target of a temporary redirect; errors.lua removes it */
+#define FOR_NOW "302:" /* before the target of a temporary redirect; errors.lua removes it */
 
 struct web_settings {
 	const char *balance; /* of sites that do not set it */

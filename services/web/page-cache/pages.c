@@ -40,7 +40,7 @@ static struct shared {
 		_Atomic uint16_t port;
 		_Atomic uint64_t key;
 	} fetch[FETCHES_MAX];
-} * shared;
+} *shared;
 static int pages;
 static size_t fetches;
 

@@ -25,9 +25,9 @@
 #define LOGINS_MOST	    100	      /* at once; each holds one of the server's connections */
 #define IBTMP_STEP	    (4 * MIB) /* innodb-autoextend-increment */
 #define PAGE_BYTES	    (UINT64_C(16) << 10)
-#define TABLE_BYTES	    (UINT64_C(32) << 10) /* of each use of a table; no session is charged for it */
-#define LOCKS_PART	    4 /* of the buffer pool; all sites get errors when locks have three quarters */
-#define NICE_MOST	    19
+#define TABLE_BYTES (UINT64_C(32) << 10) /* of each use of a table; no session is charged for it */
+#define LOCKS_PART  4 /* of the buffer pool; all sites get errors when locks have three quarters */
+#define NICE_MOST   19
 
 static uint32_t php_nodes(const struct cluster *cluster)
 {
