@@ -26,10 +26,12 @@ usage: ./build.sh [VERB [ARGUMENT...]]
   (none)            build build/supervisor: one static, stripped binary
   test              run the tests that do not depend on the host's speed: the stages
                     check, unit, replay, sim, model, processes, story
-  test all          also run timed, asan, fuzz, machines, cluster, scenarios
+  test all          also run deep, timed, asan, fuzz, machines, cluster, scenarios
                     It skips what is green, and VM tests whose own folders are unchanged;
-                    --everything runs these too; --minutes M is a time budget
+                    --everything runs these too; --minutes M is a time budget;
+                    --shard K/N runs one of N equally long parts
   test status       print the state and the seconds of each test file
+  test seconds      copy those seconds into tests/seconds, which balances the shards
   test STAGE...     run these stages (tests/run.sh describes them); also system, vm,
                     analyze, chaos, full, soak; arguments after -- go to pytest
   demo [VERB...]    six virtual machines serving PHP on http://127.0.0.1:8080/

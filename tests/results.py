@@ -32,6 +32,7 @@ PROGRAM = r"src/|services/|profiles/|supervisor\.c|image/php/"
 INPUTS = {"unit": rf"{PROGRAM}|image/|tests/(unit|sim|fuzz)/", "replay": rf"{PROGRAM}|image/|tests/(unit|fuzz)/",
           "sim": r"src/|services/storage/dlm/|tests/sim/", "model": "tests/model/"}
 INPUTS["fuzz"] = INPUTS["replay"]
+INPUTS["deep"] = r".*\.([ch]|clang-tidy)$|tests/model/"
 DATA = rf"(?!{MANUAL})tests/(helpers/|(system|vm|chaos)/(?![^/]*\.py$))"
 STATES = ("green", "older", "skipped", "red", "stale")
 SETTINGS = r"DEMO_|FULL_|FUZZ_|SIM_|SMF$|OPENCART$|KANBOARD$|SOAK$"  # variables that change what a test does

@@ -1,5 +1,6 @@
 #!/bin/bash
-# run.sh [STAGE…] [--resume] [--everything] [--minutes M] [--] [PYTEST-ARGUMENT…]: builds and runs the tests. Run as: ./build.sh test …
+# run.sh [STAGE…] [--resume] [--everything] [--minutes M] [--shard K/N] [--] [PYTEST-ARGUMENT…]: builds and runs the tests.
+# Run as: ./build.sh test …
 #
 # Without a stage it runs these. Their outcome does not depend on the host's speed.
 #
@@ -7,7 +8,7 @@
 #              clang-tidy, flake8 and mypy (not of tests) for the files that tests/unlinted does not name
 #   unit       tests/unit: cmocka programs, with address and undefined-behaviour sanitizers
 #   replay     tests/fuzz: each target on its corpus, with the same sanitizers
-#   sim        tests/sim: clusters in virtual time, seeds 1 to SIM_SEEDS (10000), some with sanitizers
+#   sim        tests/sim: clusters in virtual time, seeds 1 to SIM_SEEDS (2000), some with sanitizers
 #   model      tests/model: every state of the protocols' models, by Spin
 #   processes  tests/system: real processes, except the tests marked `timed`
 #   story      tests/vm/test_story.py: six VMs, a database, a power cut of each role;
@@ -15,7 +16,8 @@
 #
 # `all` adds these, one at a time:
 #
-#   timed      the system tests marked `timed`: real leases, short timers, storms
+#   deep       clang-tidy's analyzer on more paths; 10,000 seeds of the simulator; the models' mutants
+#   timed      the system tests marked `timed`: real leases, short timers, storms, waits of minutes
 #   asan       half of the system tests, with the sanitized program
 #   fuzz       tests/fuzz: libFuzzer, FUZZ_SECONDS (2) for each target
 #   machines   tests/vm: images, and tests on a single VM
@@ -28,13 +30,16 @@
 # is then 3. `status` runs nothing, and prints each file's state and seconds. A file whose tests were all
 # skipped fails no run, and is tried again.
 #
+# --shard K/N runs the K-th of N parts of the chosen stages. tests/seconds makes the parts equally long, and
+# `seconds` updates that table from the kept results.
+#
 # `system` is processes, timed and asan. `vm` is story, machines, cluster and scenarios.
 # These run only when they are named:
 #
 #   chaos      tests/chaos: faults by a seeded schedule on the VMs, while clients note what is
 #              acknowledged: test chaos [--seed N] [--minutes M] (2 minutes)
 #   full       tests/vm/test_full.py: 300,000 files, 5,000 tables and 100 sites; two hours;
-#              tests/vm/test_bench_full.py: the smallest runs of `bench density` and `bench full`
+#              the smallest run of each benchmark that boots a cluster
 #   analyze    tests/analyze.py: static analysis by two tools; minutes
 #   soak       hours: a million seeds; reproducible builds; all system tests with the sanitized program;
 #              all VM tests with the shipped timers, and with the stock OCFS2 module; each disk fault;
@@ -49,7 +54,7 @@ cd "$TOP"
 . "$TOP/image/packages.sh"
 
 DEFAULT='check unit replay sim model processes story'
-REST='timed asan fuzz machines cluster scenarios'
+REST='deep timed asan fuzz machines cluster scenarios'
 declare -A GROUP=([all]="$DEFAULT $REST" [system]='processes timed asan' [vm]='story machines cluster scenarios')
 ORDER="$DEFAULT $REST chaos full analyze soak"
 # The stages of pytest: the folder, the number of workers, and the markers. Most system tests wait for
@@ -57,12 +62,14 @@ ORDER="$DEFAULT $REST chaos full analyze soak"
 declare -A PYTEST=([processes]='system 5 not timed' [timed]='system 3 timed' [asan]='system 4'
 	[story]='vm 0 story' [machines]='vm 2 machines' [cluster]='vm 0 cluster'
 	[scenarios]='vm 0 scenarios' [full]='vm 0 full')
+# Steps of clang-tidy's analyzer in a function. The full search is its default, and takes seven times as long.
+TIDY_SHORT=10000 TIDY_FULL=225000
 
 declare -A wanted=()
 pytest_arguments=()
 chaos_arguments=()
 background_pid=''
-resume='' only_status='' everything=''
+resume='' only_status='' everything='' shard=''
 deadline=0
 LOG=${TEST_LOG:-$BUILD/test-log}
 
@@ -130,12 +137,18 @@ new_files() { # PATTERN…
 	git ls-files -- "$@" | grep -vxFf tests/unlinted || true
 }
 
-# Seconds a file: one that was clean is looked at again when it, or what it includes, has changed.
+# The analyzer leaves a function after NODES steps.
+tidy() { # FILE NODES
+	clang-tidy-22 --quiet "--header-filter=$tidy_headers" "$1" -- "${tidy_flags[@]}" -Xclang -analyzer-config -Xclang "max-nodes=$2"
+}
+
+# A clean file is looked at again when it, or what it includes, has changed. A finding counts only if the
+# full search has it too: a short search may judge a function without its callers.
 run_tidy() { # FILE
 	local seen
-	seen=$BUILD/tidy/$( (cat .clang-tidy tests/.clang-tidy && clang-22 -E -C "${tidy_flags[@]}" "$1") | sha256sum | cut -d ' ' -f 1)
+	seen=$BUILD/tidy/$tidy_nodes-$( (cat .clang-tidy tests/.clang-tidy && clang-22 -E -C "${tidy_flags[@]}" "$1") | sha256sum | cut -d ' ' -f 1)
 	[ -e "$seen" ] && return
-	if clang-tidy-22 --quiet "--header-filter=$tidy_headers" "$1" -- "${tidy_flags[@]}"; then
+	if tidy "$1" "$tidy_nodes" >/dev/null 2>&1 || tidy "$1" "$TIDY_FULL"; then
 		touch "$seen"
 	else
 		touch "$LOG/tidy.failed"
@@ -150,13 +163,14 @@ print(*(f"-isystem{path}" for path in apache.php_includes(sys.argv[1], newest.nu
 }
 
 # New headers are looked at where a new source includes them. The flags are those of the product's build.
-check_tidy() {
-	local tidy_headers
+check_tidy() { # [NODES]
+	local tidy_headers tidy_nodes=${1:-$TIDY_SHORT}
 	local -a tidy_flags files
 	read -ra tidy_flags <<<"-std=gnu23 -D_GNU_SOURCE -I. -I$BUILD/static -isystem /usr/include/apache2 -isystem /usr/include/apr-1.0 $(php_includes) $(pkg-config --cflags slirp)"
 	tidy_headers="(^|/)($(new_files '*.h' | paste -sd '|'))\$"
 	mapfile -t files < <(new_files '*.c')
 	mkdir -p "$BUILD/tidy"
+	rm -f "$LOG/tidy.failed"
 	at_once run_tidy "${files[@]}"
 	[ ! -e "$LOG/tidy.failed" ]
 }
@@ -262,9 +276,9 @@ run_sweep() { # STAGE VARIANT FROM TO [OPTION]
 }
 
 stage_sim() {
-	run_sweep sim sim 1 "${SIM_SEEDS:-10000}"
-	run_sweep sim sim 1 "${SIM_SEEDS:-10000}" --leases
-	run_sweep sim sim 1 4000 --storage
+	run_sweep sim sim 1 "${SIM_SEEDS:-2000}"
+	run_sweep sim sim 1 "${SIM_SEEDS:-2000}" --leases
+	run_sweep sim sim 1 1000 --storage
 	run_sweep sim asan 1 300
 	run_sweep sim asan 1 300 --leases
 	run_sweep sim asan 1 100 --storage
@@ -272,15 +286,33 @@ stage_sim() {
 
 # --- model
 
-stage_model() {
-	local log=$LOG/model
-	if tests/model/run.sh "$BUILD/model" >"$log" 2>&1 </dev/null; then
-		report ok model "$(tail -n 1 "$log")"
+run_models() { # STAGE holds|broken
+	local log=$LOG/model-$2
+	if tests/model/run.sh "$BUILD/model/$2" "$2" >"$log" 2>&1 </dev/null; then
+		report ok "$1" "$(tail -n 1 "$log")"
 	else
 		cat "$log"
-		grep -aB 12 '^expected: ' "$log" | note_failure model || true
-		report FAILED model "$(tail -n 1 "$log")"
+		grep -aB 12 '^expected: ' "$log" | note_failure "$1: model" || true
+		report FAILED "$1" "$(tail -n 1 "$log")"
 	fi
+}
+
+stage_model() {
+	run_models model holds
+}
+
+# --- deep: the rest of check, sim and model
+
+stage_deep() {
+	if noted_step "tidy, on more paths" check_tidy "$TIDY_FULL"; then
+		report ok deep "clang-tidy passed"
+	else
+		report FAILED deep "clang-tidy failed"
+	fi
+	run_sweep deep sim 2001 10000
+	run_sweep deep sim 2001 10000 --leases
+	run_sweep deep sim 1001 4000 --storage
+	run_models deep broken
 }
 
 # --- pytest
@@ -318,6 +350,7 @@ run_pytest() { # STAGE
 	local log=$LOG/$1 status=0 folder workers markers
 	read -r folder workers markers <<<"${PYTEST[$1]}"
 	local -a files=("tests/$folder")
+	[ -z "$shard" ] || mapfile -t files < <(files_of "$1")
 	[ -z "$resume" ] || mapfile -t files < <(results todo "$1")
 	# The files of the stage `cluster` build on each other.
 	[ "$1" != cluster ] || mapfile -t files < <(printf '%s\n' "${files[@]}" | LC_ALL=C sort)
@@ -503,6 +536,13 @@ parse_arguments() {
 		all) resume=yes && want ${GROUP[all]} ;;
 		system | vm) want ${GROUP[$1]} ;;
 		status) only_status=yes ;;
+		seconds) exec tests/shards.py write ;;
+		--shard)
+			[[ ${2-} =~ ^([1-9][0-9]{0,2})/([1-9][0-9]{0,2})$ && ${BASH_REMATCH[1]} -le ${BASH_REMATCH[2]} ]] ||
+				die "--shard: found '${2-}', expected K/N, with K from 1 to N"
+			shard=$2
+			shift
+			;;
 		--resume) resume=yes ;;
 		--everything) resume=yes everything=yes ;;
 		--minutes)
@@ -523,7 +563,7 @@ parse_arguments() {
 			;;
 		-* | */*) break ;;
 		*)
-			[[ " $ORDER " == *" $1 "* ]] || die "unknown stage '$1'; expected all, status, system, vm, ${ORDER// /, }"
+			[[ " $ORDER " == *" $1 "* ]] || die "unknown stage '$1'; expected all, status, seconds, system, vm, ${ORDER// /, }"
 			want "$1"
 			;;
 		esac
@@ -532,6 +572,24 @@ parse_arguments() {
 	pytest_arguments=("$@")
 	[ $# -eq 0 ] || resume=''
 	[ ${#wanted[@]} -gt 0 ] || want $DEFAULT ${only_status:+$REST} ${everything:+$REST}
+}
+
+# Leaves only this shard's stages in `wanted`, and only its files in their lists.
+keep_shard() {
+	local stage workers file lists=$BUILD/test-files
+	for stage in "${!wanted[@]}"; do
+		read -r _ workers _ <<<"${PYTEST[$stage]-}"
+		[ -n "$workers" ] || echo "$stage 1 all"
+		files_of "$stage" | sed "s/^/$stage $workers /"
+	done | tests/shards.py choose "$shard" >"$lists/shard"
+	for stage in "${!wanted[@]}"; do
+		rm -f "$lists/$stage"
+	done
+	wanted=()
+	while read -r stage file; do
+		want "$stage"
+		echo "$file" >>"$lists/$stage"
+	done <"$lists/shard"
 }
 
 has_failed() { # STAGE-PATTERN
@@ -560,6 +618,7 @@ run_stages() { # STAGE…: those that are wanted and have not run yet
 
 # The system tests mostly wait. Meanwhile the stages that only compute, and the builds for later stages,
 # run at the lowest priority. A build that fails here fails again in its stage, which reports it.
+# No VM runs beside them: with the kernel's autogroups, a priority counts only within one session.
 compute() {
 	renice -n 19 -p "$BASHPID" >/dev/null
 	run_stages check sim model replay
@@ -602,9 +661,10 @@ print_status() { # status|list STAGE…
 
 main() {
 	parse_arguments "$@"
-	local stages=("${!wanted[@]}") code=0
 	rm -rf "$BUILD/test-files"
 	mkdir -p "$BUILD/test-files"
+	[ -z "$shard" ] || keep_shard
+	local stages=("${!wanted[@]}") code=0
 	if [ -n "$only_status" ]; then
 		print_status list "${stages[@]}"
 		return
@@ -612,9 +672,11 @@ main() {
 	rm -rf "$LOG"
 	mkdir -p "$LOG"
 	touch "$LOG/summary" "$LOG/times"
+	# The client writes no bytecode, and compiling it is half of each start. Its errors are the tests' to report.
+	/usr/bin/python3 -m compileall -qq client image/baking image/demo/*.py || true
 	if is_wanted processes; then
 		start_background
-		run_stages processes story
+		run_stages processes
 		finish_background
 	fi
 	# shellcheck disable=SC2086 # a list of stages

@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh DIR [MODEL]: checks the protocols' models with Spin, each as tests/model/list has it; DIR
+# run.sh DIR [MODEL|holds|broken]: checks the protocols' models with Spin, each as tests/model/list has it; DIR
 # is for what is built. The last line says how many were as expected; exit code 1 if not all were.
 #
 # A model that "holds" has been looked at in full: every state that can be reached. To see how a
@@ -54,7 +54,7 @@ count=0
 bad=0
 while read -r model expected options; do
 	case $model in '' | '#'*) continue ;; esac
-	[ -z "$only" ] || [ "$model" = "$only" ] || continue
+	[ -z "$only" ] || [ "$model" = "$only" ] || [ "$expected" = "$only" ] || continue
 	count=$((count + 1))
 	if [ "$count" -gt "$(nproc)" ]; then
 		wait -n || bad=$((bad + 1))
@@ -65,5 +65,5 @@ done <"$here/list"
 for ((left = count < $(nproc) ? count : $(nproc); left > 0; left--)); do
 	wait -n || bad=$((bad + 1))
 done
-echo "$((count - bad)) of $count models and mutants as expected"
+echo "$((count - bad)) of $count models as expected"
 [ "$bad" -eq 0 ]

@@ -27,7 +27,7 @@ def image_programs():
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "timed(why): its outcome depends on the host's speed; only ./build.sh test all runs it")
+    config.addinivalue_line("markers", "timed(why): it depends on the host's speed, or waits for minutes; only ./build.sh test all runs it")
 
 
 @pytest.hookimpl(tryfirst=True)  # xdist reads the groups in the same hook

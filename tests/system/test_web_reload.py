@@ -76,6 +76,7 @@ def test_a_site_is_suspended_while_lighttpd_stalls(s, restart):
 
 
 @needs_tls
+@pytest.mark.timed("a real timer of a minute or more")
 def test_slow_downloads_do_not_hold_up_a_suspension(s):
     """Any client could, for an hour."""
     began = time.monotonic()
@@ -89,6 +90,7 @@ def test_slow_downloads_do_not_hold_up_a_suspension(s):
 
 
 @needs_tls
+@pytest.mark.timed("a real timer of a minute or more")
 def test_a_certificate_that_ends_a_warning_does_not_wait_for_slow_downloads(s, tmp_path):
     downloads = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
     assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example")).returncode == 0
@@ -97,6 +99,7 @@ def test_a_certificate_that_ends_a_warning_does_not_wait_for_slow_downloads(s, t
 
 
 @needs_tls
+@pytest.mark.timed("a real timer of a minute or more")
 def test_a_renewal_waits_for_slow_downloads(s, tmp_path):
     """With a stranger's downloads in the other copies, renewals cut off the oldest."""
     assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example", "old.example", days=30)).returncode == 0
@@ -122,6 +125,7 @@ def test_a_site_is_suspended_while_https_is_stopped(s):
 
 
 @needs_tls
+@pytest.mark.timed("a real timer of a minute or more")
 def test_settings_that_do_not_come_into_force_are_an_alarm(s):
     os.kill(s.server, signal.SIGSTOP)
     change(s, "suspended = yes")

@@ -23,7 +23,7 @@ PARTS = {
     "story": "runs in ./build.sh test",
     "cluster": "shares six machines with other tests",
     "scenarios": "has six machines of its own, or the running ones of reused.py",
-    "full": "the story of a full, aged cluster",
+    "full": "the story of a full, aged cluster, and the benchmarks' clusters",
     "machines": "needs an image or a single machine",
 }
 REPORTS_MAX = 2  # of a session: the first failures are the ones to read

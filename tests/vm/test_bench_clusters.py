@@ -3,7 +3,7 @@
 import benchmarks
 from benchmarks import figures
 
-PART = "scenarios"
+PART = "full"
 
 
 def test_demo():

@@ -5,7 +5,7 @@ import os
 import benchmarks
 from benchmarks import figures
 
-PART = "scenarios"
+PART = "full"
 SMALLEST = ("--count", 1, "--every", 0.25)
 
 

@@ -6,6 +6,8 @@ import benchmarks
 from benchmarks import figures
 from nodes import own_machines
 
+PART = "full"
+
 
 @pytest.fixture(scope="module")
 def state():
