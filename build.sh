@@ -101,7 +101,7 @@ build() {
 	STATIC=$CACHE/static/$("$TOP/src/static-libs.sh" --key)
 	export STATIC
 	[ -e "$STATIC/complete" ] ||
-		step "libcap, libseccomp, libsodium (once, about 40 s)" static_libs ||
+		step "static libraries (once, about a minute)" static_libs ||
 		die "cannot build the static libraries"
 	product=build/${TARGET:+$TARGET/}supervisor
 	# Two at the same time would spoil what is generated.

@@ -42,7 +42,10 @@ put_documents() {
 	ln -s operation/monitor "$ROOT/$documents/services/monitor" # a Prometheus may name this path
 	(cd "$TOP" && find docs -type f -exec install -D -m 644 {} "$ROOT/$documents/{}" \;)
 	{
-		printf 'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\n\nFiles: *\nCopyright: the authors of supervisor\nLicense: %s\n' "$LICENSE"
+		printf 'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\n'
+		echo "Comment: The program has musl (MIT) and these libraries linked in. Their source is in Debian's archive:"
+		"$TOP/src/static-libs.sh" --list | sed 's/^/  /'
+		printf '\nFiles: *\nCopyright: the authors of supervisor\nLicense: %s\n' "$LICENSE"
 		sed 's/^$/./; s/^/ /' "$TOP/LICENSE"
 	} >"$ROOT/$documents/copyright"
 	printf '%s (%s) stable; urgency=medium\n\n  * See the project'"'"'s history.\n\n -- %s  %s\n' \

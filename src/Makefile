@@ -22,6 +22,8 @@ EMBEDDED := $(sort $(wildcard services/*/*/*.service) $(wildcard profiles/*.prof
 OBJECTS := $(SOURCES:%.c=$(OUT)/%.o) $(GENERATED:$(BUILD)/%.c=$(OUT)/generated/%.o)
 LIBRARY_OBJECTS := $(filter-out $(OUT)/src/main.o,$(OBJECTS))
 
+LIBRARIES := -lcap -lidn2 -ljansson -lkmod -lmnl -lseccomp -lsodium
+
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wformat=2 -Wvla -Werror
 # The last of those that fit counts, and the libraries may lie below the sources.
@@ -60,14 +62,14 @@ CFLAGS := $(COMMON) $(WARNINGS) -Os -fPIE -ffunction-sections -fdata-sections \
 # musl-gcc's own link rules know no static-pie, so the start files and libraries are named here.
 LINK := $(TOOLS)gcc -nostdlib -static-pie -Wl,-z,relro,-z,now,-z,noexecstack,--gc-sections \
 	-Wl,--build-id=sha1 $(MUSL)/rcrt1.o $(MUSL)/crti.o
-LIBS := -L$(STATIC)/lib -lcap -lseccomp -lsodium $(MUSL)/libc.a -lgcc
+LIBS := -L$(STATIC)/lib $(LIBRARIES) $(MUSL)/libc.a -lgcc
 else ifeq ($(VARIANT),asan)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer \
 	$(FIXED_PLACE)
 CC := $(GCC)
 CFLAGS := $(COMMON) $(WARNINGS) -O1 $(SANITIZE)
 LINK := gcc $(SANITIZE)
-LIBS := -lcap -lseccomp -lsodium
+LIBS := $(LIBRARIES)
 else ifeq ($(VARIANT),sim)
 CC := $(GCC)
 CFLAGS := $(COMMON) $(WARNINGS) -O2
@@ -80,7 +82,7 @@ SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-om
 CC := clang-22
 CFLAGS := $(COMMON) -O1 $(filter-out -no-pie,$(SANITIZE)) -fsanitize=fuzzer-no-link
 LINK := clang-22 $(SANITIZE)
-LIBS := -lcap -lseccomp -lsodium
+LIBS := $(LIBRARIES)
 else
 $(error VARIANT is '$(VARIANT)'; expected static, asan, sim or fuzz)
 endif

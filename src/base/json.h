@@ -12,7 +12,8 @@ bool json_has_begun(void);
  * element of an array. */
 void json_open(bool *first, const char *key, char bracket);
 void json_close(bool *first, char bracket); /* with the end of the line, if that was all */
-void json_string(bool *first, const char *key, const char *value);
+/* Jansson has a json_string() too, so the linker knows this one by another name. */
+void json_string(bool *first, const char *key, const char *value) __asm__("json_write_string");
 void json_number(bool *first, const char *key, int64_t value);
 void json_bool(bool *first, const char *key, bool value);
 
