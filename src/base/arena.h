@@ -15,15 +15,17 @@ struct arena {
 
 /* Zeroed memory, aligned for any type; NULL with errno ENOMEM. A zeroed struct arena is an empty
  * arena. */
-void *arena_alloc(struct arena *arena, size_t bytes);
+[[nodiscard]] void *arena_alloc(struct arena *arena, size_t bytes);
 /* A NUL-terminated copy of text[0..length); NULL on ENOMEM. */
-char *arena_strndup(struct arena *arena, const char *text, size_t length);
-char *arena_printf(struct arena *arena, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+[[nodiscard]] char *arena_strndup(struct arena *arena, const char *text, size_t length);
+[[nodiscard]] char *arena_printf(struct arena *arena, const char *fmt, ...)
+	__attribute__((format(printf, 2, 3)));
 /*
  * A vector with room for one element behind its `count`: the same one, or a copy of twice the size.
  * It begins as NULL with none, and grows by this alone. NULL on ENOMEM.
  */
-void *arena_grow(struct arena *arena, void *vector, size_t count, size_t element_bytes);
+[[nodiscard]] void *arena_grow(struct arena *arena, void *vector, size_t count,
+			       size_t element_bytes);
 /* Zeroes everything that was allocated: for an arena that held secrets. */
 void arena_wipe(struct arena *arena);
 /* Frees everything; the arena is empty again. */

@@ -24,11 +24,11 @@ struct replace_options {
 };
 
 /* After a failure the old file is unchanged and the draft is removed. */
-int replace_file(int directory, const char *path, const void *data, size_t size,
-		 const struct replace_options *options);
+[[nodiscard]] int replace_file(int directory, const char *path, const void *data, size_t size,
+			       const struct replace_options *options);
 /* Writes only options->draft, for a caller that checks something before it renames the draft. */
-int replace_write_draft(int directory, const void *data, size_t size,
-			const struct replace_options *options);
-int replace_sync_directory(const char *path);
+[[nodiscard]] int replace_write_draft(int directory, const void *data, size_t size,
+				      const struct replace_options *options);
+[[nodiscard]] int replace_sync_directory(const char *path);
 
 #endif

@@ -14,8 +14,9 @@
 
 /* As a string of at most bytes - 1 characters; "" after an error. */
 ssize_t small_file_read(int directory, const char *path, char *text, size_t bytes);
-ssize_t small_file_read_bytes(int directory, const char *path, void *buffer, size_t bytes);
+[[nodiscard]] ssize_t small_file_read_bytes(int directory, const char *path, void *buffer,
+					    size_t bytes);
 /* From an open descriptor, which stays open. */
-ssize_t small_file_fill(int fd, void *buffer, size_t bytes);
+[[nodiscard]] ssize_t small_file_fill(int fd, void *buffer, size_t bytes);
 
 #endif

@@ -8,25 +8,26 @@
 #include <sys/types.h>
 
 /* A blocking stream to whoever listens at that path. -1 with errno. */
-int socket_connect(const char *path);
+[[nodiscard]] int socket_connect(const char *path);
 /* A blocking TCP connection on which no call waits longer than `timeout_s`. -1 with errno. */
-int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s);
+[[nodiscard]] int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s);
 /* A TCP socket at the address `from`, with a port below 1024: by that others know that it is root's.
  * `flags`: of socket(2). -1 with errno. */
-int socket_reserved(in_addr_t from, int flags);
+[[nodiscard]] int socket_reserved(in_addr_t from, int flags);
 /* Of a connected, blocking stream socket: as many bytes as it takes, whatever signals come. False
  * with errno; EPIPE comes without a signal. */
-bool socket_send_all(int fd, const void *data, size_t bytes);
+[[nodiscard]] bool socket_send_all(int fd, const void *data, size_t bytes);
 /* recv(2): what is there, at least one byte; 0 at the end of the connection, -1 with errno. */
-ssize_t socket_receive(int fd, void *data, size_t bytes);
+[[nodiscard]] ssize_t socket_receive(int fd, void *data, size_t bytes);
 /* 1: all there, 0: the connection ended first, -1 with errno. */
-int socket_receive_all(int fd, void *data, size_t bytes);
+[[nodiscard]] int socket_receive_all(int fd, void *data, size_t bytes);
 
 /* One message of a datagram socket in AF_UNIX, and with it a descriptor (unix(7): SCM_RIGHTS),
  * which stays ours; as send(2), EPIPE without a signal. */
-ssize_t socket_send_with(int fd, const void *data, size_t bytes, int descriptor);
+[[nodiscard]] ssize_t socket_send_with(int fd, const void *data, size_t bytes, int descriptor);
 /* As recv(2) with MSG_TRUNC. *descriptor: what came with it, close-on-exec, the caller's; -1:
  * nothing. */
-ssize_t socket_receive_with(int fd, void *data, size_t bytes, int flags, int *descriptor);
+[[nodiscard]] ssize_t socket_receive_with(int fd, void *data, size_t bytes, int flags,
+					  int *descriptor);
 
 #endif

@@ -29,12 +29,12 @@ struct subprocess {
 };
 
 /* fork(2) with SUBPROCESS_ flags: returns 0 in the child. */
-pid_t subprocess_fork(unsigned flags);
+[[nodiscard]] pid_t subprocess_fork(unsigned flags);
 /* Runs a function in a child. Its result is the exit code; atexit(3) handlers do not run. */
 pid_t subprocess_call(int (*function)(const void *context), const void *context);
 pid_t subprocess_start(const struct subprocess *program);
 /* Starts a program with a pipe as its output. Returns the end to read from, or -1 with errno. */
-int subprocess_open(const struct subprocess *program, pid_t *pid);
+[[nodiscard]] int subprocess_open(const struct subprocess *program, pid_t *pid);
 
 /* The exit code, or 128 + the signal. -1 with errno; for a failed start's -1, errno is kept. */
 int subprocess_wait(pid_t pid);
@@ -47,7 +47,7 @@ int subprocess_capture(const struct subprocess *program, char *text, size_t byte
 int subprocess_capture_quietly(char *const argv[], char *text, size_t bytes);
 
 /* A pipe that holds the data, at most 1 MiB. -1 with errno. */
-int subprocess_input(const void *data, size_t bytes);
+[[nodiscard]] int subprocess_input(const void *data, size_t bytes);
 /* Runs a program with that text as its input. False after a message, unless it exits with 0. */
 bool subprocess_feed(char *const argv[], const char *text);
 

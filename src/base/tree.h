@@ -19,24 +19,24 @@ struct tree_count {
 };
 
 /* Opens a directory, never through a link. -1 with errno. */
-int tree_open(int directory_fd, const char *name);
+[[nodiscard]] int tree_open(int directory_fd, const char *name);
 /*
  * Opens a path that an operator named, for reading. It may lead through a site. In a directory
  * that belongs to another user, no symbolic link is followed (ELOOP), and only a regular file or a
  * directory is opened (ENXIO). -1 with errno.
  */
-int tree_open_path(const char *path);
+[[nodiscard]] int tree_open_path(const char *path);
 /* Closes it and returns `result`; errno stays as it was. */
 int tree_close(int fd, int result);
 /* Whether there is anything of that name. */
-bool tree_has(int directory_fd, const char *name);
+[[nodiscard]] bool tree_has(int directory_fd, const char *name);
 /*
  * Removes name with all it holds, at any depth; done as well if it is not there. -1 with errno.
  * The data nodes' kernel lets uid 0 remove a damaged directory (EIO) that is not empty.
  */
 int tree_remove(int directory_fd, const char *name);
 /* What is in an open directory and all below. -1 with errno. */
-int tree_measure(int fd, struct tree_count *count);
+[[nodiscard]] int tree_measure(int fd, struct tree_count *count);
 
 /*
  * Calls each() for every name in an open directory except "." and "..". Stops at the first result

@@ -5,6 +5,6 @@
 #include "src/base/tar.h"
 
 /* Folders are made. node.conf becomes readable for root alone. -1 with errno. */
-int unpack_file(const char *directory, const struct tar_file *file);
+[[nodiscard]] int unpack_file(const char *directory, const struct tar_file *file);
 
 #endif

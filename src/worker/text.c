@@ -35,7 +35,8 @@ const char *text_read(struct arena *arena, size_t most, time_t *changed, const c
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
 		const size_t bytes = MIN((size_t)st.st_size, most);
 		text = text_allocated(arena_alloc(arena, bytes + 1));
-		small_file_fill(fd, text, bytes);
+		if (small_file_fill(fd, text, bytes) < 0)
+			text = nullptr;
 	}
 	if (fd >= 0)
 		close(fd);

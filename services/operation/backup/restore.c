@@ -75,7 +75,8 @@ static void copy(const struct request *request, bool database, const char *next)
 	if (changeover_is_unfinished(request->source))
 		fatalx("%s is being restored", request->source);
 	log_info("copying %s", request->source);
-	tree_measure(task_open(task_text(DATA "/%s", request->source)), &count);
+	if (tree_measure(task_open(task_text(DATA "/%s", request->source)), &count) < 0)
+		log_warn("the copy may not fit: measure %s", request->source);
 	if (!request->force)
 		require_room(count.bytes);
 	clone_copy_files(request->source, task_text("%s/files", next));

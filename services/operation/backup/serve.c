@@ -101,8 +101,8 @@ static void collect_commands(struct server *s, bool kill_all)
 			continue;
 		task_kill(command->pid);
 		if (WIFEXITED(status))
-			socket_send_all(command->client, &(uint8_t){(uint8_t)WEXITSTATUS(status)},
-					1);
+			(void)socket_send_all(command->client,
+					      &(uint8_t){(uint8_t)WEXITSTATUS(status)}, 1);
 		shutdown(command->client, SHUT_RDWR);
 		close(command->client);
 		*command = s->command[--s->commands];

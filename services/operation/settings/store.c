@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
 #include "src/syntax/file.h"
@@ -142,7 +143,8 @@ int store_add(const char *directory, int64_t newest, int64_t number, const char 
 	const int saved = errno;
 	if (result == 0) {
 		forget_old(directory);
-		replace_sync_directory(directory);
+		if (replace_sync_directory(directory) < 0)
+			log_warn("sync %s", directory);
 	} else {
 		unlink(draft);
 	}

@@ -76,30 +76,33 @@ enum swap_state swap_state(int cgroups)
 	if (info.totalswap == 0 || small_file_read(cgroups, WRITEBACK, text, sizeof(text)) <= 0 ||
 	    text[0] != '0')
 		return SWAP_NONE;
-	small_file_read(cgroups, "memory.zswap.current", text, sizeof(text));
+	if (small_file_read(cgroups, "memory.zswap.current", text, sizeof(text)) <= 0)
+		return SWAP_FULL;
 	return info.freeswap * info.mem_unit < site_max_bytes(&info) ||
 			       number_after(text, "") > info.totalram * info.mem_unit / 3 * 2
 		       ? SWAP_FULL
 		       : SWAP_HAS_ROOM;
 }
 
-static uint64_t resident_bytes(int cgroup)
+static bool read_resident_bytes(int cgroup, uint64_t *bytes)
 {
 	char text[4096];
+	const bool is_read = small_file_read(cgroup, "memory.stat", text, sizeof(text)) > 0;
 
-	small_file_read(cgroup, "memory.stat", text, sizeof(text));
-	return number_after(text, "anon ") + number_after(text, "\nshmem ");
+	*bytes = number_after(text, "anon ") + number_after(text, "\nshmem ");
+	return is_read;
 }
 
 /* In halves: a request for more than there is would also drop the site's cached files. */
 bool swap_out(int cgroup)
 {
 	const struct sysinfo info = machine();
-	uint64_t left = resident_bytes(cgroup);
+	uint64_t left = 0;
 	char text[64];
 
-	small_file_read(cgroup, "memory.swap.current", text, sizeof(text));
-	if (left + number_after(text, "") > site_max_bytes(&info))
+	if (!read_resident_bytes(cgroup, &left) ||
+	    small_file_read(cgroup, "memory.swap.current", text, sizeof(text)) <= 0 ||
+	    left + number_after(text, "") > site_max_bytes(&info))
 		return false;
 	snprintf(text, sizeof(text), "%" PRIu64, site_max_bytes(&info));
 	if (!write_at(cgroup, "memory.swap.max", text))
@@ -108,7 +111,8 @@ bool swap_out(int cgroup)
 		snprintf(text, sizeof(text), "%" PRIu64 " swappiness=200", left / 2);
 		if (!write_at(cgroup, "memory.reclaim", text))
 			break; /* the rest does not compress */
-		left = resident_bytes(cgroup);
+		if (!read_resident_bytes(cgroup, &left))
+			break;
 	}
 	return true;
 }
@@ -122,7 +126,10 @@ void swap_keep_names(bool keep)
 	if (keep == kept)
 		return;
 	kept = keep;
-	small_file_read(AT_FDCWD, PRESSURE, found, sizeof(found));
+	if (small_file_read(AT_FDCWD, PRESSURE, found, sizeof(found)) <= 0) {
+		log_warn("read %s", PRESSURE);
+		return;
+	}
 	if (keep == (strcmp(found, "1\n") == 0))
 		return;
 	if (keep)
@@ -136,7 +143,8 @@ static bool is_ours(void)
 	struct header header;
 	char swaps[1024];
 
-	small_file_read(AT_FDCWD, "/proc/swaps", swaps, sizeof(swaps));
+	if (small_file_read(AT_FDCWD, "/proc/swaps", swaps, sizeof(swaps)) < 0)
+		return false;
 	const char *first = strstr(swaps, "\n" DEVICE " ");
 	return first && first == strchr(swaps, '\n') &&
 	       strchr(first + 1, '\n') == strrchr(swaps, '\n') &&

@@ -14,7 +14,7 @@ enum swap_state { SWAP_NONE, SWAP_HAS_ROOM, SWAP_FULL };
 
 /* `cgroups`: the directory of cgroup_open_parent(). */
 enum swap_state swap_state(int cgroups);
-/* Pages a cgroup out, which can take seconds. False: it would take too much of the swap. */
+/* Pages a cgroup out, which can take seconds. False: it might take too much of the swap. */
 bool swap_out(int cgroup);
 /*
  * Call it with true while swap_out() runs anywhere. Otherwise the site would lose its cached file

@@ -76,7 +76,7 @@ static unsigned long files_of(const char *seed)
 	int fd = seed ? tree_open_path(seed) : -1;
 
 	if (fd >= 0) {
-		tree_measure(fd, &count);
+		(void)tree_measure(fd, &count); /* the copy reports what cannot be read */
 		close(fd);
 	}
 	return count.files;

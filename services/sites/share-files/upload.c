@@ -65,7 +65,7 @@ static void send_line(const struct upload *u, const char *line)
 		log_info("%s: %s", u->request.share, line + 1);
 	/* The client may be gone. */
 	if (socket_send_all(u->client, line, strlen(line)))
-		socket_send_all(u->client, "\n", 1);
+		(void)socket_send_all(u->client, "\n", 1);
 }
 
 /* One line to the client; how it ended is kept until all is put away. */

@@ -100,7 +100,8 @@ static void serve(int client, bool of_all, char **argv)
 	if (log.count > 0)
 		qsort(log.entry, log.count, sizeof(*log.entry), by_time);
 	for (size_t i = 0; i < log.count; i++)
-		socket_send_all(client, log.entry[i].text, strlen(log.entry[i].text));
+		if (!socket_send_all(client, log.entry[i].text, strlen(log.entry[i].text)))
+			break;
 }
 
 int site_logs_worker(int argc, char **argv)

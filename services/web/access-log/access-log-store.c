@@ -56,7 +56,7 @@ static enum store_result send_to(struct in_addr node, const struct head *head, c
 	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
 	if (socket_send_all(fd, head, sizeof(*head)) &&
 	    socket_send_all(fd, lines, ntohl(head->bytes)))
-		socket_receive(fd, &response, 1);
+		(void)socket_receive(fd, &response, 1);
 	close(fd);
 	if (response == STORE_ELSEWHERE)
 		return STORE_ELSEWHERE;

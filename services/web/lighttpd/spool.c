@@ -180,7 +180,7 @@ static int serve(void *owner, int client, size_t others)
 	} else {
 		snprintf(text, sizeof(text), "HTTP/1.1 %d Not stored\r\nContent-Length: 0\r\n\r\n",
 			 status);
-		socket_send_all(client, text, strlen(text));
+		(void)socket_send_all(client, text, strlen(text));
 	}
 	shutdown(client, SHUT_RDWR);
 	shutdown(server, SHUT_RDWR);

@@ -38,7 +38,7 @@ void purge_serve(int client, const struct cluster *cluster)
 	while (fscanf(in, "%31s", name) == 1)
 		if (cluster_find_share(cluster, name))
 			pages_purge(cluster_find_share(cluster, name));
-	socket_send_all(client, "", 1);
+	(void)socket_send_all(client, "", 1);
 	fclose(in);
 }
 

@@ -67,7 +67,7 @@ static void refuse(int client, const char *cause)
 				    "Cannot reach the database server: %.100s", cause);
 
 	packet[0] = (uint8_t)(3 + length);
-	socket_send_all(client, packet, translate_packet_bytes(packet));
+	(void)socket_send_all(client, packet, translate_packet_bytes(packet));
 }
 
 static void relay(struct translation *t, int client, const struct sockaddr_in *address)
