@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "src/kernel/netlink_message.h"
+#include "src/kernel/netlink.h"
 
 /* ICMPv6 with one option; its checksum is left to the kernel. */
 #define NDP_ADVERTISEMENT_BYTES 32

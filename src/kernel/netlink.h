@@ -9,8 +9,28 @@
 #ifndef SUPERVISOR_KERNEL_NETLINK_H
 #define SUPERVISOR_KERNEL_NETLINK_H
 
+#include <libmnl/libmnl.h>
+#include <linux/if_link.h>
+#include <linux/rtnetlink.h>
+
 #include "src/config/cluster.h"
-#include "src/kernel/netlink_message.h"
+
+#define MAC_BYTES		     6
+#define NETLINK_INTERFACE_NAME_BYTES 16 /* IFNAMSIZ, with the NUL */
+
+struct netlink_link {
+	int index;
+	uint32_t flags; /* IFF_UP, IFF_RUNNING, … */
+	char name[NETLINK_INTERFACE_NAME_BYTES];
+	uint8_t mac[MAC_BYTES];
+	bool has_mac;
+};
+
+struct netlink_address {
+	int index; /* of the interface that holds it */
+	struct in_addr address;
+	uint8_t length; /* prefix length */
+};
 
 struct netlink {
 	int fd;
@@ -23,13 +43,38 @@ struct netlink {
  * netlink_wait_carrier (use such a one for nothing else); 0: none.
  */
 int netlink_open(struct netlink *netlink, uint32_t groups);
+/* Keeps errno, and so suits [[gnu::cleanup]]. */
 void netlink_close(struct netlink *netlink);
 
-typedef void netlink_visit_fn(const struct netlink_answer *answer, void *context);
+/*
+ * A request with the family's own header (struct ifinfomsg, …), valid until the end of the calling
+ * block. Add attributes with libmnl. It checks no bounds, so only those of a fixed size, and names.
+ */
+#define netlink_request(type, flags, header) \
+	netlink_begin((uint32_t[128]){}, type, flags, header, sizeof(*(header)))
+struct nlmsghdr *netlink_begin(void *room, uint16_t type, uint16_t flags, const void *header,
+			       size_t header_bytes);
+/* IFLA_IFNAME. The kernel refuses a name that is too long. */
+void netlink_put_name(struct nlmsghdr *request, const char *name);
+
+/* libmnl's own loop does not pass -Wconversion. */
+#define netlink_for_each_attribute(it, message, header_bytes)                                  \
+	for (struct nlattr *it = mnl_nlmsg_get_payload_offset(message, header_bytes);          \
+	     mnl_attr_ok(it, (int)((char *)mnl_nlmsg_get_payload_tail(message) - (char *)it)); \
+	     it = mnl_attr_next(it))
+
+typedef void netlink_visit_fn(const struct nlmsghdr *message, void *context);
 /* Sends the request and reads until the kernel has acknowledged it, or sent the end of a dump;
- * every other message of the answer is shown to `visit` (NULL: to nobody). */
-int netlink_exchange(struct netlink *netlink, struct netlink_request *request,
-		     netlink_visit_fn *visit, void *context);
+ * every other message of the answer is shown to `visit`. */
+[[nodiscard]] int netlink_exchange(struct netlink *netlink, struct nlmsghdr *request,
+				   netlink_visit_fn *visit, void *context);
+/* The same for a request that is only acknowledged. */
+[[nodiscard]] int netlink_send(struct netlink *netlink, struct nlmsghdr *request);
+
+/* RTM_NEWLINK / RTM_NEWADDR or RTM_DELADDR (IPv4). False: malformed, or not of that kind. */
+[[nodiscard]] bool netlink_read_link(const struct nlmsghdr *message, struct netlink_link *link);
+[[nodiscard]] bool netlink_read_address(const struct nlmsghdr *message,
+					struct netlink_address *address);
 
 /* ENODEV: no interface of that name. */
 int netlink_link_find(struct netlink *netlink, const char *name, struct netlink_link *link);

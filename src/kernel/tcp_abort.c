@@ -42,10 +42,9 @@ int tcp_abort_one(struct netlink *netlink, uint8_t family, const struct inet_dia
 					       .sdiag_protocol = IPPROTO_TCP,
 					       .idiag_states = UINT32_MAX,
 					       .id = *id};
-	struct netlink_request request;
 
-	netlink_begin(&request, SOCK_DESTROY, NLM_F_ACK, &which, sizeof(which));
-	return netlink_exchange(netlink, &request, NULL, NULL);
+	struct nlmsghdr *request = netlink_request(SOCK_DESTROY, NLM_F_ACK, &which);
+	return netlink_send(netlink, request);
 }
 
 static int abort_found(struct netlink *netlink, const struct found *found)
@@ -64,7 +63,7 @@ static int abort_found(struct netlink *netlink, const struct found *found)
 static int abort_all(struct in_addr address, uint16_t port, uint32_t states, uint8_t retransmits)
 {
 	static struct found found;
-	struct netlink netlink;
+	[[gnu::cleanup(netlink_close)]] struct netlink netlink;
 	int aborted = 0, round;
 
 	tcp_abort_open(&netlink);
@@ -84,9 +83,6 @@ static int abort_all(struct in_addr address, uint16_t port, uint32_t states, uin
 		if (round < 0 || found.count < FOUND_MAX)
 			break;
 	}
-	int saved = errno;
-	netlink_close(&netlink);
-	errno = saved;
 	return aborted;
 }
 

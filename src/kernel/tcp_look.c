@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <linux/sock_diag.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 struct looking {
@@ -10,36 +11,19 @@ struct looking {
 	void *context;
 };
 
-static void find_info(const uint8_t *attributes, size_t bytes, struct tcp_info *info)
-{
-	struct rtattr head;
-
-	for (size_t at = 0; bytes - at >= sizeof(head); at += RTA_ALIGN(head.rta_len)) {
-		memcpy(&head, attributes + at, sizeof(head));
-		if (head.rta_len < sizeof(head) || head.rta_len > bytes - at)
-			return;
-		size_t length = head.rta_len - sizeof(head);
-		if (head.rta_type == INET_DIAG_INFO) {
-			memcpy(info, attributes + at + sizeof(head),
-			       length < sizeof(*info) ? length : sizeof(*info));
-			return;
-		}
-		if (RTA_ALIGN(head.rta_len) > bytes - at)
-			return;
-	}
-}
-
-static void see(const struct netlink_answer *answer, void *context)
+static void see(const struct nlmsghdr *message, void *context)
 {
 	const struct looking *looking = context;
-	struct tcp_connection connection;
+	struct tcp_connection connection = {};
 
-	memset(&connection, 0, sizeof(connection));
-	if (answer->type != SOCK_DIAG_BY_FAMILY || answer->bytes < sizeof(connection.message))
+	if (message->nlmsg_type != SOCK_DIAG_BY_FAMILY ||
+	    mnl_nlmsg_get_payload_len(message) < sizeof(connection.message))
 		return;
-	memcpy(&connection.message, answer->payload, sizeof(connection.message));
-	find_info(answer->payload + sizeof(connection.message),
-		  answer->bytes - sizeof(connection.message), &connection.info);
+	memcpy(&connection.message, mnl_nlmsg_get_payload(message), sizeof(connection.message));
+	netlink_for_each_attribute (attribute, message, sizeof(connection.message))
+		if (mnl_attr_get_type(attribute) == INET_DIAG_INFO)
+			memcpy(&connection.info, mnl_attr_get_payload(attribute),
+			       MIN(mnl_attr_get_payload_len(attribute), sizeof(connection.info)));
 	looking->show(&connection, looking->context);
 }
 
@@ -54,10 +38,9 @@ int tcp_look(struct netlink *netlink, uint8_t family, uint32_t states, uint16_t 
 		.id.idiag_dport = htons(remote_port),
 	};
 	struct looking looking = {show, context};
-	struct netlink_request request;
 
-	netlink_begin(&request, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &which, sizeof(which));
-	return netlink_exchange(netlink, &request, see, &looking);
+	struct nlmsghdr *request = netlink_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &which);
+	return netlink_exchange(netlink, request, see, &looking);
 }
 
 bool tcp_look_is_at(const struct tcp_connection *connection, const struct cluster_address *address)

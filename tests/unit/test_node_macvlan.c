@@ -53,19 +53,18 @@ static void up(struct wire *wire, const char *name, struct netlink_link *link)
 /* near, one end of a cable, with the address's interface on it; far, the other end. */
 static bool lay(struct wire *wire)
 {
-	struct netlink_request request;
 	struct ifinfomsg info = {.ifi_family = AF_UNSPEC};
 	struct netlink_link near;
 
 	own_network();
 	assert_int_equal(netlink_open(&wire->netlink, 0), 0);
-	netlink_begin(&request, RTM_NEWLINK, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, &info,
-		      sizeof(info));
-	netlink_put_string(&request, IFLA_IFNAME, "near");
-	size_t nest = netlink_nest_begin(&request, IFLA_LINKINFO);
-	netlink_put_string(&request, IFLA_INFO_KIND, "veth");
-	netlink_nest_end(&request, nest);
-	if (netlink_exchange(&wire->netlink, &request, NULL, NULL) < 0)
+	struct nlmsghdr *request =
+		netlink_request(RTM_NEWLINK, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, &info);
+	mnl_attr_put_strz(request, IFLA_IFNAME, "near");
+	struct nlattr *nest = mnl_attr_nest_start(request, IFLA_LINKINFO);
+	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
+	mnl_attr_nest_end(request, nest);
+	if (netlink_send(&wire->netlink, request) < 0)
 		return false;
 	up(wire, "near", &near);
 	up(wire, "veth0", &wire->far);

@@ -407,13 +407,13 @@ static void look_at_places(struct desk *desk, uint64_t now_ms)
 
 /* On a busy machine an address can go and come back before this process runs. No look shows that:
  * only the kernel's notice does. */
-static void take_notices(struct desk *desk, const uint8_t *bytes, size_t count, uint64_t now_ms)
+static void take_notices(struct desk *desk, const struct nlmsghdr *notice, int left,
+			 uint64_t now_ms)
 {
-	struct netlink_answer notice;
 	struct netlink_address gone;
 
-	for (size_t at = 0; netlink_next(bytes, count, &at, &notice) == 1;) {
-		if (notice.type != RTM_DELADDR || !netlink_read_address(&notice, &gone))
+	for (; mnl_nlmsg_ok(notice, left); notice = mnl_nlmsg_next(notice, &left)) {
+		if (notice->nlmsg_type != RTM_DELADDR || !netlink_read_address(notice, &gone))
 			continue;
 		for (size_t i = 0; i < desk->place_count; i++)
 			if (desk->place[i].address->address.address.s_addr == gone.address.s_addr)
@@ -423,7 +423,7 @@ static void take_notices(struct desk *desk, const uint8_t *bytes, size_t count, 
 
 static void hear_changes(struct desk *desk, uint64_t now_ms)
 {
-	static uint8_t bytes[8192];
+	static struct nlmsghdr bytes[8192 / sizeof(struct nlmsghdr)];
 	bool changed = false;
 	ssize_t got;
 
@@ -432,7 +432,7 @@ static void hear_changes(struct desk *desk, uint64_t now_ms)
 	       errno == ENOBUFS) {
 		changed = true;
 		if (got > 0)
-			take_notices(desk, bytes, (size_t)got, now_ms);
+			take_notices(desk, bytes, (int)got, now_ms);
 	}
 	if (changed)
 		look_at_places(desk, now_ms);

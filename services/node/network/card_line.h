@@ -5,7 +5,7 @@
 #ifndef SUPERVISOR_SERVICES_NETWORK_CARD_LINE_H
 #define SUPERVISOR_SERVICES_NETWORK_CARD_LINE_H
 
-#include "src/kernel/netlink_message.h"
+#include "src/kernel/netlink.h"
 #include "src/syntax/types.h"
 
 #define CARDS_MAX      4

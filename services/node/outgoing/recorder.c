@@ -54,16 +54,15 @@ static int subscribe(void)
 						    .copy_mode = NFULNL_COPY_PACKET};
 	struct netlink netlink = {
 		.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER)};
-	struct netlink_request request;
 
-	netlink_begin(&request, NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_CONFIG,
-		      NLM_F_REQUEST | NLM_F_ACK, &header, sizeof(header));
-	netlink_put(&request, NFULA_CFG_CMD, &bind, sizeof(bind));
-	netlink_put(&request, NFULA_CFG_MODE, &mode, sizeof(mode));
+	struct nlmsghdr *request = netlink_request(NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_CONFIG,
+						   NLM_F_REQUEST | NLM_F_ACK, &header);
+	mnl_attr_put(request, NFULA_CFG_CMD, sizeof(bind), &bind);
+	mnl_attr_put(request, NFULA_CFG_MODE, sizeof(mode), &mode);
 	if (netlink.fd < 0 ||
 	    setsockopt(netlink.fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){QUEUE_BYTES}, sizeof(int)) <
 		    0 ||
-	    netlink_exchange(&netlink, &request, NULL, NULL) < 0)
+	    netlink_send(&netlink, request) < 0)
 		fatal("subscribe to the firewall's log");
 	return netlink.fd;
 }
@@ -178,28 +177,25 @@ static void follow_users(struct recorder *r)
 		end_file(r);
 }
 
-static bool is_text(const struct netlink_attribute *attribute, const char *text)
+static void take_report(struct recorder *r, const struct nlmsghdr *report)
 {
-	return attribute->bytes == strlen(text) + 1 &&
-	       memcmp(attribute->data, text, attribute->bytes) == 0;
-}
-
-static void take_report(struct recorder *r, const struct netlink_answer *report)
-{
-	struct netlink_attribute attribute, prefix = {0};
+	const char *prefix = "";
 	struct destination to;
 	struct timespec now;
 	uint32_t user = UINT32_MAX;
 	bool known = false;
 
-	for (size_t at = sizeof(struct nfgenmsg);
-	     netlink_next_attribute(report->payload, report->bytes, &at, &attribute) == 1;) {
-		if (attribute.type == NFULA_UID && attribute.bytes == sizeof(user))
-			memcpy(&user, attribute.data, sizeof(user));
-		else if (attribute.type == NFULA_PREFIX)
-			prefix = attribute;
-		else if (attribute.type == NFULA_PAYLOAD)
-			known = destination_read(attribute.data, attribute.bytes, &to);
+	netlink_for_each_attribute (attribute, report, sizeof(struct nfgenmsg)) {
+		const uint16_t type = mnl_attr_get_type(attribute);
+
+		if (type == NFULA_UID && mnl_attr_validate(attribute, MNL_TYPE_U32) == 0)
+			user = mnl_attr_get_u32(attribute);
+		else if (type == NFULA_PREFIX &&
+			 mnl_attr_validate(attribute, MNL_TYPE_NUL_STRING) == 0)
+			prefix = mnl_attr_get_str(attribute);
+		else if (type == NFULA_PAYLOAD)
+			known = destination_read(mnl_attr_get_payload(attribute),
+						 mnl_attr_get_payload_len(attribute), &to);
 	}
 	user = ntohl(user);
 	if (user > SITE_USER_MAX)
@@ -209,10 +205,10 @@ static void take_report(struct recorder *r, const struct netlink_answer *report)
 		end_file(r);
 	if (!r->table.first)
 		r->begun = now;
-	struct site_rows *rows = table_rows(&r->table, user, is_text(&prefix, "refused"));
+	struct site_rows *rows = table_rows(&r->table, user, strcmp(prefix, "refused") == 0);
 	if (!*rows->site)
 		name_user(r->context.cluster, user, rows->site);
-	table_count(rows, known && !is_text(&prefix, "more") ? &to : NULL, now.tv_sec);
+	table_count(rows, known && strcmp(prefix, "more") != 0 ? &to : NULL, now.tv_sec);
 	r->sent[user] += !rows->refused;
 	r->changed = true;
 }
@@ -220,15 +216,15 @@ static void take_report(struct recorder *r, const struct netlink_answer *report)
 /* Only the kernel and CAP_NET_ADMIN can send to this socket. */
 static void receive(struct recorder *r, int fd)
 {
-	static uint8_t batch[1 << 16];
-	const ssize_t bytes = recv(fd, batch, sizeof(batch), MSG_DONTWAIT);
-	struct netlink_answer report;
+	static struct nlmsghdr batch[(1 << 16) / sizeof(struct nlmsghdr)];
+	int left = (int)recv(fd, batch, sizeof(batch), MSG_DONTWAIT);
 
-	if (bytes < 0 && errno == ENOBUFS)
+	if (left < 0 && errno == ENOBUFS)
 		log_warnx("the kernel has dropped records");
-	for (size_t at = 0; bytes > 0 && netlink_next(batch, (size_t)bytes, &at, &report) == 1;)
-		if (report.type == (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET))
-			take_report(r, &report);
+	for (const struct nlmsghdr *report = batch; mnl_nlmsg_ok(report, left);
+	     report = mnl_nlmsg_next(report, &left))
+		if (report->nlmsg_type == (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET))
+			take_report(r, report);
 }
 
 int outgoing_worker(int argc, char **argv)
