@@ -1,4 +1,4 @@
-/* Host names as visitors' browsers send them (RFC 1123, RFC 3490). */
+/* Host names as visitors' browsers send them (RFC 1123, UTS 46). */
 #ifndef SUPERVISOR_SYNTAX_HOST_H
 #define SUPERVISOR_SYNTAX_HOST_H
 

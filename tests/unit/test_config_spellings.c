@@ -154,13 +154,22 @@ static void host_names_are_what_browsers_send(void **state)
 		{"names = *.straße.example", "<*.xn--strae-oqa.example>"},
 		{"names = ŁÓDŹ.example Пример.РФ",
 		 "<xn--d-uga0v4h.example><xn--e1afmkfd.xn--p1ai>"},
+		{"names = ไทย.example Άλφα.example", "<xn--o3cw4h.example><xn--hxak3a7b.example>"},
+		/* An umlaut in two parts, as from a file name of macOS. */
+		{"names = mu\xcc\x88nchen.example", "<xn--mnchen-3ya.example>"},
+		/* libidn2 alone refuses these. Stored cluster files may have them. */
+		{"names = ab--c.example xn--a.ü", "<ab--c.example><xn--a.xn--tda>"},
+		{"names = ab--ü.example -ü-.example", "<xn--ab---3ra.example><xn-----xka.example>"},
+		{"names = straße.1אב", "<xn--strae-oqa.xn--1-0hcd>"},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++)
 		assert_string_equal(joined(&web_site(site("a", cases[i][0]))->names), cases[i][1]);
-	/* An umlaut in two parts, as from a file name of macOS: browsers would join them. */
-	refused("a", "names = mu\xcc\x88nchen.example", "write this one in its ASCII form");
+	refused("a", "names = 😀.example", "write this one in its ASCII form");
+	refused("a", "names = STRAẞE.example", "write this one in its ASCII form");
+	refused("a", "names = ü_a.example", "expected a host name");
+	refused("a", "names = ü＿a.example", "expected a host name");
 	refused("a", "names = a.example..", "expected a host name");
 	refused("a", "names = .", "expected a host name");
 }
