@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #include "src/base/subprocess.h"
 
 #define RESPONSE_BYTES (1 << 20)
-#define RESULT_BYTES   8192
+#define UNEXPECTED     "%s: the response is not the expected JSON"
 #define PAGES_MAX      40
 
 /* On standard input, so that no command line has the token. */
@@ -19,13 +20,6 @@
 	"silent\nconnect-timeout = 5\nmax-time = 10\nurl = \"%s/%s\"\n" \
 	"header = \"Authorization: Bearer %s\"\n%s"                     \
 	"write-out = \"\\n%%{response_code} %%{errormsg}\"\n"
-
-/* Filters for jq. A list is the number of the next page, then lines of ADDRESS ID [SERVER]. */
-#define ERROR	     ".error | objects | \"\\(.code): \\(.message)\""
-#define NEXT_PAGE    "(.meta.pagination.next_page // 0), "
-#define FLOATING_IPS NEXT_PAGE "(.floating_ips[] | \"\\(.ip) \\(.id) \\(.server)\")"
-#define SERVERS	     NEXT_PAGE "(.servers[] | \"\\(.public_net.ipv4.ip) \\(.id)\")"
-#define ACTION	     ".action | \"\\(.id) \\(.status)\", (" ERROR ")"
 
 bool hetzner_fail(struct hetzner_api *api, const char *format, ...)
 {
@@ -41,35 +35,32 @@ bool hetzner_fail(struct hetzner_api *api, const char *format, ...)
 	return false;
 }
 
-static bool run(char *const argv[], const char *input, char *output, size_t bytes)
+/* The code and the message of its member "error". */
+static const char *reason_of(json_t *owner)
 {
-	const struct subprocess program = {.argv = argv,
-					   .environment = (char *[]){NULL},
-					   .input = subprocess_input(input, strlen(input)),
-					   .flags = SUBPROCESS_TIED};
+	static char reason[160];
+	const char *code = nullptr, *message = nullptr;
 
-	*output = '\0';
-	const int code = subprocess_capture(&program, output, bytes);
-	close(program.input);
-	return code == 0;
+	if (json_unpack(owner, "{s:{s:s,s:s}}", "error", "code", &code, "message", &message) < 0)
+		return "with no reason";
+	snprintf(reason, sizeof(reason), "%s: %s", code, message);
+	return reason;
 }
 
-static bool jq(const char *filter, const char *json, char result[RESULT_BYTES])
-{
-	return run((char *[]){"/usr/bin/jq", "-re", (char *)filter, NULL}, json, result,
-		   RESULT_BYTES);
-}
-
-/* `more`: lines for curl. */
-static bool request(struct hetzner_api *api, const char *path, const char *more, const char *filter,
-		    char result[RESULT_BYTES])
+/* `more`: lines for curl. The caller releases *json, which stays NULL if the response is no JSON. */
+static bool request(struct hetzner_api *api, const char *path, const char *more, json_t **json)
 {
 	static char response[RESPONSE_BYTES];
 	char settings[1024];
 
 	snprintf(settings, sizeof(settings), CURL_SETTINGS, api->url, path, api->token, more);
-	const bool whole = run((char *[]){"/usr/bin/curl", "-q", "-K", "-", NULL}, settings,
-			       response, sizeof(response));
+	const struct subprocess curl = {.argv = (char *[]){"/usr/bin/curl", "-q", "-K", "-", NULL},
+					.environment = (char *[]){NULL},
+					.input = subprocess_input(settings, strlen(settings)),
+					.flags = SUBPROCESS_TIED};
+	*response = '\0';
+	const bool whole = subprocess_capture(&curl, response, sizeof(response)) == 0;
+	close(curl.input);
 	char *last = strrchr(response, '\n');
 	if (!last || strlen(response) + 1 == sizeof(response))
 		return hetzner_fail(api, "%s: curl has failed, or the response is too large", path);
@@ -77,41 +68,48 @@ static bool request(struct hetzner_api *api, const char *path, const char *more,
 	const long status = strtol(last + 1, &last, 10);
 	if (!whole)
 		return hetzner_fail(api, "%s:%s", path, last);
-	if (status / 100 != 2)
-		return hetzner_fail(api, "%s: status %ld, %s", path, status,
-				    jq(ERROR, response, result) ? result : "with no reason");
-	return jq(filter, response, result) ||
-	       hetzner_fail(api, "%s: the response is not the expected JSON", path);
+	*json = json_loads(response, 0, nullptr);
+	return status / 100 == 2 ||
+	       hetzner_fail(api, "%s: status %ld, %s", path, status, reason_of(*json));
 }
 
-static void take_line(char *line, struct hetzner_resource *resource, size_t count)
+/* Of a Floating IP, or of a server. */
+static void take(json_t *item, struct hetzner_resource *resource, size_t count)
 {
+	const char *text = nullptr;
 	struct in_addr address;
 
-	if (inet_pton(AF_INET, strsep(&line, " "), &address) != 1 || !line)
+	if ((json_unpack(item, "{s:s}", "ip", &text) < 0 &&
+	     json_unpack(item, "{s:{s:{s:s}}}", "public_net", "ipv4", "ip", &text) < 0) ||
+	    inet_pton(AF_INET, text, &address) != 1)
 		return;
 	for (size_t i = 0; i < count; i++)
 		if (resource[i].address.s_addr == address.s_addr) {
-			resource[i].id = strtoll(line, &line, 10);
-			resource[i].server = strtoll(line, NULL, 10);
+			resource[i].id = json_integer_value(json_object_get(item, "id"));
+			resource[i].server = json_integer_value(json_object_get(item, "server"));
 		}
 }
 
 /* The API cannot search by address. */
-static bool find(struct hetzner_api *api, const char *list, const char *filter,
-		 struct hetzner_resource *resource, size_t count)
+static bool find(struct hetzner_api *api, const char *list, struct hetzner_resource *resource,
+		 size_t count)
 {
-	char path[64], result[RESULT_BYTES];
+	char path[64];
 
 	for (int page = 1; page <= PAGES_MAX; page++) {
+		json_auto_t *json = nullptr;
+		json_int_t next = 0;
+
 		snprintf(path, sizeof(path), "%s?per_page=50&page=%d", list, page);
-		if (!request(api, path, "", filter, result))
+		if (!request(api, path, "", &json))
 			return false;
-		char *rest = NULL;
-		const bool is_last = strtol(result, &rest, 10) == 0;
-		while (rest)
-			take_line(strsep(&rest, "\n"), resource, count);
-		if (is_last)
+		const json_t *items = json_object_get(json, list);
+		if (!json_is_array(items))
+			return hetzner_fail(api, UNEXPECTED, path);
+		for (size_t i = 0; i < json_array_size(items); i++)
+			take(json_array_get(items, i), resource, count);
+		if (json_unpack(json, "{s:{s:{s:I}}}", "meta", "pagination", "next_page", &next) <
+		    0)
 			return true;
 	}
 	return hetzner_fail(api, "%s: found more than %d pages", list, PAGES_MAX);
@@ -119,26 +117,28 @@ static bool find(struct hetzner_api *api, const char *list, const char *filter,
 
 bool hetzner_find_floating_ip(struct hetzner_api *api, struct hetzner_resource *ip)
 {
-	return find(api, "floating_ips", FLOATING_IPS, ip, 1);
+	return find(api, "floating_ips", ip, 1);
 }
 
 bool hetzner_find_servers(struct hetzner_api *api, struct hetzner_resource *server, size_t count)
 {
-	return find(api, "servers", SERVERS, server, count);
+	return find(api, "servers", server, count);
 }
 
 static bool request_action(struct hetzner_api *api, const char *path, const char *more,
 			   struct hetzner_action *action)
 {
-	char result[RESULT_BYTES], *rest = NULL;
+	json_auto_t *json = nullptr;
+	const char *status = nullptr;
 
-	if (!request(api, path, more, ACTION, result))
+	if (!request(api, path, more, &json))
 		return false;
-	action->id = strtoll(result, &rest, 10);
-	const char *status = strsep(&rest, "\n");
-	action->running = strcmp(status, " running") == 0;
-	return action->running || strcmp(status, " success") == 0 ||
-	       hetzner_fail(api, "action %lld has failed: %s", action->id, rest ? rest : "");
+	if (json_unpack(json, "{s:{s:I,s:s}}", "action", "id", &action->id, "status", &status) < 0)
+		return hetzner_fail(api, UNEXPECTED, path);
+	action->running = strcmp(status, "running") == 0;
+	return action->running || strcmp(status, "success") == 0 ||
+	       hetzner_fail(api, "action %lld has failed: %s", action->id,
+			    reason_of(json_object_get(json, "action")));
 }
 
 bool hetzner_assign(struct hetzner_api *api, long long ip, long long server,

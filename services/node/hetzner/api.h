@@ -1,5 +1,5 @@
 /*
- * Four requests of the Hetzner Cloud API. curl sends them, and jq reads the responses.
+ * Four requests of the Hetzner Cloud API. curl sends them.
  * A function that returns false has put the reason into `error`.
  */
 #ifndef SUPERVISOR_SERVICES_HETZNER_API_H

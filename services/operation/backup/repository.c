@@ -1,6 +1,7 @@
 #include "services/operation/backup/repository.h"
 
 #include <fcntl.h>
+#include <jansson.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -96,8 +97,11 @@ static bool is_lock_of_a_job(const struct cluster *cluster, const char *site, co
 		restic_try(cluster, &cat) == 0 && pread(cat.output, text, sizeof(text) - 1, 0) > 0;
 
 	fclose(output);
-	return is_read && strstr(text, "\"username\": \"restic\",") &&
-	       strstr(text, task_text("\"uid\": %d,", READER_USER));
+	json_auto_t *lock = is_read ? json_loads(text, 0, nullptr) : nullptr;
+	const char *user = nullptr;
+	int uid = 0;
+	return json_unpack(lock, "{s:s,s:i}", "username", &user, "uid", &uid) == 0 &&
+	       strcmp(user, "restic") == 0 && uid == READER_USER;
 }
 
 /*
