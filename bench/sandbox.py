@@ -323,7 +323,8 @@ def main():
         directory.chmod(0o755)
         helper = directory / "sandbox"
         run("gcc", "-std=gnu23", "-D_GNU_SOURCE", "-O2", f"-I{TOP}", "-static", "-o", helper, TOP / "bench/sandbox.c",
-            TOP / "src/process/seccomp_names.c", TOP / "src/base/random.c", BUILD / "embedded.c", "-lseccomp")
+            TOP / "src/process/seccomp_names.c", TOP / "src/base/random.c", BUILD / "embedded.c",
+            f"--embed-dir={BUILD}/embedded", "-lseccomp")
         systems = [stack.enter_context(kind(directory, helper)) for kind in (Ours, Systemd)]
         measure_starts(systems, helper, options.count)
         measure_calls(systems, helper)

@@ -157,7 +157,7 @@ $(FUZZ): $(OUT)/%: $(OUT)/tests/fuzz/%.o $(filter %.o,$(FUZZ_MAIN)) $(OUT)/libsu
 
 $(OUT)/generated/%.o: $(BUILD)/%.c $(OUT)/flags
 	@mkdir -p $(@D)
-	@$(CC) $(CFLAGS) $(DEPEND) -c -o $@ $<
+	@$(CC) $(CFLAGS) $(DEPEND) --embed-dir=$(BUILD)/embedded -c -o $@ $<
 
 $(OUT)/tests/%.o: tests/%.c $(OUT)/flags
 	@mkdir -p $(@D)
@@ -183,7 +183,14 @@ $(OUT)/sources: FORCE
 
 # --- generated sources
 
-$(BUILD)/embedded.c: FORCE
+# Comment lines become empty lines, which keeps the numbers of the others.
+EMBEDDED_COPIES := $(EMBEDDED:%=$(BUILD)/embedded/%)
+
+$(EMBEDDED_COPIES): $(BUILD)/embedded/%: %
+	@mkdir -p $(@D)
+	@LC_ALL=C sed 's/^#.*//' $< >$@
+
+$(BUILD)/embedded.c: $(EMBEDDED_COPIES) FORCE
 	@mkdir -p $(@D)
 	@src/embed.sh $(EMBEDDED) >$@.new
 	$(call replace,$@)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # embed.sh FILE…: prints a C file that defines embedded_files (src/base/embedded.h), holding
-# each FILE, sorted by name. Comment lines become empty lines, which keeps the numbers of the others; all
-# else is kept byte for byte. The name of services/GROUP/FEATURE/FILE omits the group: users override files by it.
+# each FILE, sorted by name. The compiler reads them with #embed, below its --embed-dir.
+# The name of services/GROUP/FEATURE/FILE omits the group: users override files by it.
 # The files of four features keep the name that they were released with, services/php-cgi/FILE.
 
 set -eu
@@ -11,6 +11,8 @@ export LC_ALL
 echo '#include "src/base/embedded.h"'
 echo '#include <stddef.h>'
 echo
+# A compiler cache may not know #embed: this line changes with the files.
+echo "/* $(cat -- "$@" </dev/null | cksum) */"
 echo '#define SHOWN "(built-in)/"'
 n=0
 table=
@@ -28,9 +30,7 @@ for pair in $(printf '%s\n' "$@" | sed -E 's:.*:&,&:; s:^services/[^/]*/:service
 		exit 1
 	}
 	# The zero at the end is not part of the file: it lets the text be used as a string.
-	echo "static const unsigned char file_${n}[] = {"
-	sed 's/^#.*$//' -- "$file" | od -An -v -tu1 | sed 's/  *\([0-9][0-9]*\)/\1,/g'
-	echo '0};'
+	printf 'static const unsigned char file_%d[] = {\n#embed <%s> suffix(,)\n0};\n' $n "$file"
 	table="$table	{SHOWN \"$name\", &(SHOWN \"$name\")[sizeof(SHOWN) - 1], (const char *)file_$n, sizeof(file_$n) - 1},
 "
 	n=$((n + 1))
