@@ -8,6 +8,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "src/syntax/moment.h"
+
 #define STAMP_BYTES 25
 
 static void file_name(char *path, size_t bytes, const char *name, const char *suffix)
@@ -64,32 +66,12 @@ static void rotate(struct store_stream *stream, int directory_fd)
 		reopen(stream, directory_fd);
 }
 
-/* Days since 1970-01-01 to a date: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms",
- * civil_from_days. */
-static void civil(int64_t days, int *year, unsigned *month, unsigned *day)
-{
-	days += 719468;
-	int64_t era = (days >= 0 ? days : days - 146096) / 146097;
-	unsigned doe = (unsigned)(days - era * 146097);
-	unsigned yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-	unsigned doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-	unsigned mp = (5 * doy + 2) / 153;
-
-	*day = doy - (153 * mp + 2) / 5 + 1;
-	*month = mp < 10 ? mp + 3 : mp - 9;
-	*year = (int)((int64_t)yoe + era * 400 + (*month <= 2));
-}
-
 void store_stamp(char *text, size_t bytes, const struct timespec *now)
 {
-	int year;
-	unsigned month, day;
-	unsigned s = (unsigned)(now->tv_sec % 86400);
+	char second[MOMENT_BYTES];
 
-	/* Not gmtime(3): it may want files of the time zone, and the log process has none. */
-	civil(now->tv_sec / 86400, &year, &month, &day);
-	snprintf(text, bytes, "%04d-%02u-%02uT%02u:%02u:%02u.%03uZ ", year % 10000, month, day,
-		 s / 3600, s / 60 % 60, s % 60, (unsigned)(now->tv_nsec / 1000000));
+	snprintf(text, bytes, "%-19.19s.%03ldZ ", moment_text(now->tv_sec, second),
+		 now->tv_nsec / 1000000);
 }
 
 static bool write_whole(struct store_stream *stream, const char *text, size_t bytes,
