@@ -106,12 +106,12 @@ def stock_debian(release=12):
     return folder
 
 
-def released_package(commit=PREVIOUS_RELEASE):
-    """The Debian package of a release, from this repository's history."""
-    folder = CACHE / f"release-{commit}"
+def released_package():
+    """The Debian package of the previous release, from this repository's history."""
+    folder = CACHE / f"release-{PREVIOUS_RELEASE}"
     if not any(folder.glob("*.deb")):
         with tempfile.TemporaryDirectory() as source:
-            run("sh", "-ec", f"git -C '{TOP}' archive {commit} | tar -x", cwd=source)
+            run("sh", "-ec", f"git -C '{TOP}' archive {PREVIOUS_RELEASE} | tar -x", cwd=source)
             run("./build.sh", "package", folder, cwd=source, env={"PATH": os.environ["PATH"], "CACHE": str(CACHE)})
     return next(folder.glob("*.deb"))
 

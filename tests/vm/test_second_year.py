@@ -1,4 +1,4 @@
-"""A cluster that release 1.10.2 has created is kept running with today's. The tests are one story, in order."""
+"""A cluster that the previous release has created is kept running with today's. The tests are one story, in order."""
 
 import os
 import shutil
@@ -15,7 +15,6 @@ from rented import MACHINES, Rented, rent_with_debian
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 
-RELEASE = "141e51e"
 GROWTH_MIB = 200
 UPGRADE = ("cluster", "upgrade", "--pause=5", "--yes")
 
@@ -30,7 +29,7 @@ def hosting(tmp_path_factory):
     cloud = Cloud(tmp_path_factory.mktemp("second-year"))
     stock_debian()
     bake(cloud, "next")
-    cloud.install(released_package(RELEASE))
+    cloud.install(released_package())
     bake(cloud, "images")
     with cloud.open():
         yield Rented(cloud, rent_with_debian(cloud))
@@ -103,7 +102,7 @@ def test_a_new_laptop_needs_only_the_key_and_one_address(hosting):
     hosting.cloud.use_key("hosting", stock_debian() / "key")
     hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
     hosting.wait_whole()
-    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.10.2\n") == len(MACHINES), "the plan"
+    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.12.0\n") == len(MACHINES), "the plan"
     hosting.serves_and_has_lost_nothing()
 
 
