@@ -130,12 +130,9 @@ def put_supervisor(image, binary):
 
 
 def put_modules(tree, modules, names):
-    order = modules.closure(names)
-    base = f"/lib/modules/{modules.version}"
-    for name in order:
-        tree.file(f"{base}/{modules.paths[name]}", modules.stripped(name))
-    tree.file(f"{base}/modules.dep", modules.dep_file(order).encode())
-    tree.file(f"{base}/modules.builtin", modules.builtin_text.encode())
+    files = {modules.paths[name]: modules.stripped(name) for name in modules.closure(names)}
+    for path, data in (files | modules.indexes(files)).items():
+        tree.file(f"/lib/modules/{modules.version}/{path}", data)
 
 
 def initrd_of(image, modules, compressor, cache):

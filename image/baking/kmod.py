@@ -1,11 +1,12 @@
 """Kernel modules: which a role needs, with what they depend on, made as small as they go.
 
 The dependencies come from the modules themselves (the section .modinfo that modpost writes), so
-that no depmod is needed and a module of our own fits in.
+that a module of our own fits in. depmod then indexes the modules that were chosen.
 """
 
 import lzma
 import os
+import pathlib
 import tempfile
 
 from . import BakeError
@@ -106,14 +107,18 @@ class Modules:
             visit(name, "the role")
         return order
 
-    def dep_file(self, order):
-        """The text of modules.dep for these modules, as depmod would write it: what to load first
-        stands last in a line."""
-        lines = []
-        for name in sorted(order, key=lambda n: self.paths[n]):
-            needs = [n for n in self.closure([name]) if n != name]
-            lines.append(f"{self.paths[name]}:" + "".join(f" {self.paths[n]}" for n in reversed(needs)))
-        return "".join(line + "\n" for line in lines)
+    def indexes(self, files: dict[str, bytes]) -> dict[str, bytes]:
+        """What libkmod needs beside these modules, and the same as text. The keys are paths below /lib/modules/VERSION."""
+        # Without modules.order, the result would depend on the order of a directory.
+        lists = {"modules.order": "".join(f"{path}\n" for path in files), "modules.builtin": self.builtin_text, "modules.builtin.modinfo": ""}
+        with tempfile.TemporaryDirectory() as root:
+            base = pathlib.Path(root, "usr/lib/modules", self.version)
+            os.symlink("usr/lib", f"{root}/lib")
+            for path, data in (files | {name: text.encode() for name, text in lists.items()}).items():
+                (base / path).parent.mkdir(parents=True, exist_ok=True)
+                (base / path).write_bytes(data)
+            run([self.tools.path("/usr/sbin/depmod"), "--config", os.devnull, "--basedir", root, self.version])
+            return {name: (base / name).read_bytes() for name in ("modules.dep", "modules.dep.bin", "modules.builtin", "modules.builtin.bin")}
 
     def stripped(self, name):
         """The bytes of a module without what is of no use at run time."""

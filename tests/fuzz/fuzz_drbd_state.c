@@ -1,22 +1,16 @@
-/* Lines of drbdsetup's events2, and modules.dep: text from programs and files of this machine. */
+/* Lines of drbdsetup's events2: text from a program of this machine. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "services/storage/drbd/state.h"
-#include "src/kernel/modules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct drbd_state state = {0};
-	struct module_path path[4];
 	const char *text = (const char *)data;
 
-	int count = modules_dep_find(text, size, "drbd", path, 4);
-	for (int i = 0; i < count; i++)
-		if (path[i].text < text || path[i].text + path[i].length > text + size)
-			abort();
 	while (size > 0) {
 		const char *newline = memchr(text, '\n', size);
 		size_t length = newline ? (size_t)(newline - text) : size;

@@ -118,26 +118,17 @@ def test_owners_modes_and_nothing_to_run_commands_with(images, role):
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_modules_dep_is_what_depmod_says(images, role):
+def test_the_index_of_modules_names_each_with_what_it_needs(images, role):
     root = images / role / "root"
-    version = os.listdir(root / "lib/modules")[0]
-    ours = (root / "lib/modules" / version / "modules.dep").read_text()
-    for name in ("modules.order", "modules.builtin.modinfo"):
-        (root / "lib/modules" / version / name).touch()
-    subprocess.run(["/usr/sbin/depmod", "-b", root, version], check=True, capture_output=True)
-    theirs = (root / "lib/modules" / version / "modules.dep").read_text()
-
-    def parsed(text):
-        return {line.partition(":")[0]: line.partition(":")[2].split() for line in text.splitlines()}
-
-    mine, reference = parsed(ours), parsed(theirs)
-    if (root / "image/usr").exists():  # what opens it lies before it, with a list of its own
-        mine |= {name: [] for name in ("kernel/drivers/block/loop.ko", "kernel/fs/squashfs/squashfs.ko")}
-    assert {name: set(needs) for name, needs in mine.items()} == {name: set(needs) for name, needs in reference.items()}
-    for name, needs in mine.items():
-        # Loading from right to left, each finds what it needs already there.
-        for index, other in enumerate(needs):
-            assert set(mine[other]) <= set(needs[index + 1 :]), f"{name}: {other} before what it needs"
+    base = next((root / "lib/modules").iterdir())
+    for module in base.rglob("*.ko"):
+        if module.stem in ("loop", "squashfs") and (root / "image/usr").exists():
+            continue  # they open it, and have an index of their own
+        said = subprocess.run(["/usr/sbin/modprobe", "-C", os.devnull, "-d", root, "-S", base.name, "--show-depends", module.stem],
+                              check=True, capture_output=True, text=True).stdout
+        order = [line.split()[1].rpartition("/")[2].removesuffix(".ko") for line in said.splitlines()]
+        needs = kmod.modinfo(module.read_bytes(), module.name).get("depends", [""])[0]
+        assert order[-1] == module.stem and set(filter(None, needs.split(","))) <= set(order), said
 
 
 def test_web_image_is_the_same_again(images, tmp_path):
