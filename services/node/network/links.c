@@ -10,7 +10,7 @@
 #define WINDOW_PACKETS 192
 
 #define link_request(flags, index) \
-	netlink_request(RTM_NEWLINK, flags, &(struct ifinfomsg){.ifi_index = index})
+	netlink_request(RTM_NEWLINK, flags, &(struct ifinfomsg){.ifi_index = (index)})
 
 int link_rename(struct netlink *netlink, int index, const char *name)
 {
