@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct arp_packet packet;
 
 	if (size >= sizeof(struct nlmsghdr)) {
-		struct nlmsghdr *message = memcpy(calloc(1, MNL_ALIGN(size)), data, size);
+		struct nlmsghdr *message = memcpy(calloc(1, (size + 3) / 4 * 4), data, size);
 
 		message->nlmsg_len = (uint32_t)size;
 		if (netlink_read_link(message, &link))
