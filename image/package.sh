@@ -25,8 +25,8 @@ put_tools() {
 	local tools=$ROOT/usr/lib/supervisor
 	mkdir -p "$tools"
 	cp -r "$TOP/image" "$TOP/VERSION" "$tools"
-	# image/demo/host.py adapts these.
-	(cd "$TOP" && cp --parents services/node/{node/log,node/gossip,vm/spare-web@}.service "$tools")
+	# Operators compare their overrides with these, and image/demo/host.py adapts some.
+	(cd "$TOP" && cp --parents services/*/*/*.{service,in} profiles/*.profile "$tools")
 	find "$tools" -name __pycache__ -prune -exec rm -r {} +
 	rm -r "$tools/image/package.sh" "$tools/image/demo/switch"
 	make -s -C "$TOP/image/demo/switch" OUT="$WORK/switch"

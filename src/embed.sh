@@ -2,7 +2,7 @@
 # embed.sh FILE…: prints a C file that defines embedded_files (src/base/embedded.h), holding
 # each FILE, sorted by name. The compiler reads them with #embed, below its --embed-dir.
 # The name of services/GROUP/FEATURE/FILE omits the group: users override files by it.
-# The files of four features keep the name that they were released with, services/php-cgi/FILE.
+# The services of `tasks` use the templates of `php-cgi`, so they are named services/php-cgi/FILE.
 
 set -eu
 LC_ALL=C
@@ -17,7 +17,7 @@ echo '#define SHOWN "(built-in)/"'
 n=0
 table=
 for pair in $(printf '%s\n' "$@" | sed -E 's:.*:&,&:; s:^services/[^/]*/:services/:
-	s:^services/(access-log|limits|tasks|versions)/:services/php-cgi/:' | sort); do
+	s:^services/tasks/:services/php-cgi/:' | sort); do
 	name=${pair%%,*} file=${pair#*,}
 	case $file in
 	*[!A-Za-z0-9@._/-]*)

@@ -9,6 +9,7 @@ import json
 import math
 from typing import Any
 
+from commands import alarms
 from commands.status import table
 from connection import clusters
 from connection.clusters import ClientError, Node, UsageError
@@ -45,7 +46,12 @@ def images_before(transport: Transport, facts: dict[Node, Facts]) -> dict[str, s
     return notes or dict(json.loads(path.read_bytes())["before"])
 
 
-def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, trial_s: int) -> None:
+def stale_override(services: list[dict[str, Any]]) -> str:
+    """The text of that alarm, or "". Only the new release knows its built-in files."""
+    return next((alarm.text for service in services for alarm in alarms.of_service(service, ()) if alarm.kind == "override"), "")
+
+
+def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, trial_s: int, back: bool) -> None:
     """Returns when the node is well with that slot, in the view of another node."""
     observer = next(other for other in transport.cluster.vms if other.role == "data" and other != node)
     why = "It never responded with the new image; its console may say why"
@@ -58,8 +64,11 @@ def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, tria
         if facts["running"] != slot:
             return False
         why = f"With the new image, its last report was:\n{transport.capture(node, ['why']).stdout.strip()}"
+        services = waiting.ask(transport, node, "status")["services"]
+        if not back and (stale := stale_override(services)):
+            raise ClientError(f"{node.name} will return to its old image: {stale}")
         waiting.require_ready(transport, observer, [node.name])
-        if failed := [row["name"] for row in waiting.ask(transport, node, "status")["services"] if row["state"] in ("failed", "backoff")]:
+        if failed := [row["name"] for row in services if row["state"] in ("failed", "backoff")]:
             raise ClientError(f"{node.name}: {failed[0]} has failed")
         return True
 
@@ -94,7 +103,7 @@ def upgrade_node(transport: Transport, node: Node, target: str, image: images.Im
             transport.call(node, ["machine", "write", slot, image.blake2b["slot.tar"]], image.folder / "slot.tar")
         waiting.retry(transport, lambda: waiting.require_redundancy(transport))
         boot_trial(transport, node, slot, trial_s, pause_s)
-    await_trial(transport, node, slot, "" if on_trial else facts["boot_id"], trial_s)
+    await_trial(transport, node, slot, "" if on_trial else facts["boot_id"], trial_s, back=not upgrade)
     if not on_trial:
         upgrade_lock.take(transport, node)
     facts = waiting.ask(transport, node, "machine")

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "src/base/x25519.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/parse.h"
 #include "src/clusterfile/variables.h"
 #include "src/clusterfile/warnings.h"
@@ -177,6 +176,5 @@ const struct cluster_reader cluster_reader = {
 	.load = load,
 	.variable = variable_read,
 	.is_site = is_site,
-	.check_overrides = overrides_check,
 	.check = check_cluster,
 };

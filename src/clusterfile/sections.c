@@ -187,38 +187,6 @@ bool cluster_add_word(struct parser *parser, const struct place *place, struct w
 	       place_wrong(place, "out of memory");
 }
 
-/* The manual's row has the default in backquotes. */
-static bool is_default(const struct key *key, const char *value)
-{
-	const char *shown = key->help_default;
-
-	return word_is_no(value) || strcasecmp(value, "none") == 0 || key_is_none(key, value) ||
-	       (shown[0] == '`' && strlen(shown) == strlen(value) + 2 &&
-		strncasecmp(shown + 1, value, strlen(value)) == 0);
-}
-
-static void note_user(struct parser *parser, const struct key *key, const char *value)
-{
-	struct cluster_file *file = (struct cluster_file *)parser->cluster;
-
-	if (!is_default(key, value))
-		file->key_user[parser->section][key - section_keys(parser->section)] =
-			parser->section == SECTION_SHARE ? parser_site(parser)->name
-							 : "cluster.conf";
-}
-
-const char *cluster_key_user(const struct cluster *cluster, const char *name)
-{
-	const struct cluster_file *file = (const struct cluster_file *)cluster;
-
-	for (enum section_kind section = 0; section < SECTIONS; section++)
-		for (size_t i = 0; section_keys(section)[i].name; i++)
-			if (file->key_user[section][i] &&
-			    key_is_named(&section_keys(section)[i], name))
-				return file->key_user[section][i];
-	return NULL;
-}
-
 void cluster_key_set(struct parser *parser, const struct line *line)
 {
 	const struct place place = {parser->report, parser->file, line->number, line->key};
@@ -234,7 +202,6 @@ void cluster_key_set(struct parser *parser, const struct line *line)
 		     line->value);
 	if (parser->section == SECTION_SHARE && !(key->flags & SAME_PAGES))
 		parser_site(parser)->digest = parser_site(parser)->digest * 31 + of_line;
-	note_user(parser, key, line->value);
 }
 
 void cluster_keys_end(struct parser *parser)

@@ -13,7 +13,6 @@ struct cluster_file {
 	struct cluster cluster; /* first: `at` of a key counts from here */
 	struct key_values settings;
 	struct site_index index;
-	const char *key_user[SECTIONS][TABLE_KEYS_MAX]; /* see cluster_key_user() */
 	struct cluster_share certificates, ssh, share[CLUSTER_SHARES_MAX];
 };
 
@@ -50,11 +49,6 @@ static inline struct cluster_share *parser_site(const struct parser *parser)
 
 /* Takes a line of the present section. What is wrong is reported. */
 void cluster_key_set(struct parser *parser, const struct line *line);
-/*
- * The last site that gives the key another value than its default, or "cluster.conf" for the top;
- * NULL: none does. `cluster` must come from the parser.
- */
-const char *cluster_key_user(const struct cluster *cluster, const char *name);
 /* Adds a word to those of this and earlier lines of the same key. */
 bool cluster_add_word(struct parser *parser, const struct place *place, struct words *words,
 		      const char *text);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "src/compile/load.h"
+#include "src/compile/overrides.h"
 #include "src/config/known_programs.h"
 
 struct check {
@@ -162,6 +163,7 @@ static void check_all(struct check *check)
 		loader->node.self = check->base->self ? check->base->self : &cluster->node[0];
 		loader->node.name = loader->node.self->name;
 	}
+	overrides_check(check->report, loader->directory);
 	if (!source_files_find(loader, "services", ".service", &loader->services) ||
 	    !source_files_find(loader, "profiles", ".profile", &profiles))
 		return;

@@ -513,9 +513,6 @@ static bool load_services(struct config *config, struct loader *loader,
 	}
 	if (!source_files_find(loader, "services", ".service", &loader->services))
 		return false;
-	/* With `leave_out` this only reports: a node boots with what an earlier release accepted. */
-	if (config->cluster && !source->running)
-		source->reader->check_overrides(loader);
 	accounts_read(&loader->accounts, loader->scratch,
 		      source->accounts ? source->accounts : ACCOUNTS_DEFAULT);
 

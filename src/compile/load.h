@@ -61,8 +61,6 @@ struct cluster_reader {
 	bool (*load)(struct config *config, struct loader *loader);
 	bool (*variable)(const struct expander *e, struct value *value);
 	bool (*is_site)(const struct cluster *cluster, const char *name);
-	/* Reports the keys of cluster.conf that a file of the directory would ignore. */
-	void (*check_overrides)(struct loader *loader);
 	/* For `supervisor check`: what the parser accepts, but fails or surprises on a machine. */
 	void (*check)(const struct cluster *cluster, const char *directory,
 		      struct config_report *report, struct config_report *warnings);

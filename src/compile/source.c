@@ -228,17 +228,6 @@ const char *source_template(struct loader *loader, const struct place *place,
 	const char *path =
 		arena_printf(loader->arena, "%s/%s/%s", loader->directory, service->folder, name);
 	int error = path ? file_read(loader->scratch, path, &text) : ENOMEM;
-	if (error == ENOENT || error == ENOTDIR) {
-		/* Until release 1.2.0 most built-in services had a folder of their own name. */
-		const char *former =
-			arena_printf(loader->arena, "%s/services/%.*s/%s", loader->directory,
-				     (int)strcspn(service->name, "@"), service->name, name);
-		struct stat status;
-		if (former && !service->built_in && stat(former, &status) == 0) {
-			path = former;
-			error = file_read(loader->scratch, path, &text);
-		}
-	}
 	if (error == 0)
 		return expand_template(loader->arena, loader->scratch, loader->report, path, scope,
 				       text.text, text.size, size);

@@ -11,7 +11,6 @@ struct cluster;
 struct cluster_node;
 struct config_report;
 struct key;	      /* src/syntax/keys.h */
-struct override_rule; /* src/clusterfile/overrides.h */
 struct parser;	      /* src/clusterfile/sections.h */
 struct variable;      /* src/clusterfile/variables.h */
 struct verb;	      /* src/cli/verbs.h */
@@ -67,7 +66,6 @@ struct feature {
 				     bool force);
 	/* For `apply`, before it asks for confirmation: logs what the operator should know. */
 	void (*warn_of_change)(const struct cluster *old, const struct cluster *new);
-	const struct override_rule *override_rules; /* what its keys need of overridden files */
 	const struct variable *variables;
 	const struct verb *verbs;
 	const struct worker *workers; /* `start = @NAME` in a service file */

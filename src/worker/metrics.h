@@ -3,8 +3,7 @@
  * `monitor` serves them, and sends lines that begin with "# " in the node's report.
  *
  * The file of the service NAME@INSTANCE is /run/metrics-NAME/INSTANCE, and that of NAME is
- * /run/metrics-NAME/node. Without the variable nothing is written, so that users' copies of older
- * service files keep working in their sandboxes.
+ * /run/metrics-NAME/node. Without the variable nothing is written.
  */
 #ifndef SUPERVISOR_WORKER_METRICS_H
 #define SUPERVISOR_WORKER_METRICS_H

@@ -6,6 +6,7 @@ Everything is waited for by asking the supervisor itself, with generous deadline
 
 import contextlib
 import ctypes
+import hashlib
 import json
 import os
 import pathlib
@@ -36,6 +37,17 @@ def shipped_service(name):
     """The text of a built-in service, whichever feature it belongs to."""
     path, = pathlib.Path(TOP, "services").glob(f"*/*/{name}.service")
     return path.read_text(encoding="utf-8")
+
+
+def based_on(name):
+    """The comment that makes a file of this name a current override; "" if it replaces no built-in file."""
+    folder, file = os.path.split(name)
+    feature = "*" if file.endswith(".service") else os.path.basename(folder)
+    for path in pathlib.Path(TOP, "services").glob(f"*/{feature}/{file}") if name.startswith("services/") else ():
+        code = b"".join(line for line in path.read_bytes().splitlines(keepends=True) if line[0] not in b"#\n")
+        mark = "--" if ".lua" in file else ";" if file == "fpm.conf.in" else "//" if ".php" in file else "#"
+        return f"\n{mark} based on {hashlib.blake2b(code, digest_size=16).hexdigest()[:12]}\n"
+    return ""
 
 
 def open_files(pid):
@@ -158,7 +170,7 @@ class Supervised:
         path = os.path.join(self.config, name)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="utf-8") as file:
-            file.write(text.replace("@RUN@", self.run))
+            file.write(text.replace("@RUN@", self.run) + based_on(name))
         return path
 
     def path(self, name):

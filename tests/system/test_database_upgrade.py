@@ -47,10 +47,10 @@ class Cluster(lease_cluster.LeaseCluster):
     """Data nodes with the files of the old server. There is no lock manager: the lease waits for the server's end."""
     settings = ""
 
-    def __init__(self, *nodes, folder="services/sites/database"):
+    def __init__(self, *nodes):
         super().__init__({**dict.fromkeys(nodes, "data"), "php1": "php"}, {"db": ("data", "data1")}, voters=["php1"],
                          options="database = db", secrets=f"database-key = {keygen()['secret-key']}\n")
-        self.folder = pathlib.Path(TOP, folder)
+        self.folder = pathlib.Path(TOP, "services/sites/database")
 
     def __enter__(self):
         super().__enter__()
@@ -156,8 +156,7 @@ def test_nothing_changes_unless_all_is_well():
 
 
 def test_a_power_cut_at_each_step():
-    """With a user's copies of the released service and settings."""
-    with Cluster("data1", folder="tests/system/released") as cluster:
+    with Cluster("data1") as cluster:
         def cut_after(what, condition):
             wait_for(what, condition)
             cluster.kill("data1")

@@ -241,17 +241,6 @@ def test_check_refuses_a_limit_that_would_not_hold(top, tmp_path, more, expected
     assert done.returncode == 1 and expected in done.stderr, done.stderr
 
 
-@pytest.mark.parametrize("first, code", [("delete table inet firewall", 0), ("flush ruleset", 1)])
-def test_check_refuses_a_firewall_that_would_remove_the_limits(top, tmp_path, first, code):
-    (tmp_path / "cluster.conf").write_text(top)
-    (tmp_path / "services/network").mkdir(parents=True)
-    rules = source_of("network/firewall.nft.in").read_text()
-    (tmp_path / "services/network/firewall.nft.in").write_text(rules.replace("delete table inet firewall", first))
-    (tmp_path / "services/cards.service").write_text(source_of("network/cards.service").read_text())
-    done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)
-    assert (done.returncode, "for the key port-25" in done.stderr) == (code, bool(code)), done.stderr
-
-
 def test_check_refuses_port_25_without_a_firewall(tmp_path):
     (tmp_path / "cluster.conf").write_text("port-25 = closed\n" + plain_sites(a="user = 1001\n"))
     done = subprocess.run([BINARY, "check", tmp_path], capture_output=True, text=True, check=False)

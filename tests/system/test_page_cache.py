@@ -376,13 +376,3 @@ def test_each_site_has_its_own_certificate_without_a_reload(node, tmp_path, turn
     wait_for("its certificate", lambda: protocol("Other.example") == "h2")
     assert "self-signed" in protocol("d.example")
     assert "mismatch" in protocol("any.wild.example") and "self-signed" in protocol("too.deep.wild.example")
-
-
-def test_an_operators_copy_of_the_released_nginx_conf_works():
-    own = Front(sites(b="page-cache = 1h"))
-    own.supervised.write("services/nginx/nginx.conf.in", pathlib.Path(__file__).with_name("released").joinpath("nginx.conf.in").read_text())
-    with own:
-        own.file("b.example", "page.php", PAGE)
-        response = cached(own, page("Cache-Control: no-transform", "Content-Type: application/json") + "&utm_id=own", Cookie="_ga=own")
-        assert response.getheader("Content-Type") == "application/json" and b"own" not in response.body
-        assert own.ask(page(), X_Odd="1").status == 200

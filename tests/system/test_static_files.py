@@ -76,11 +76,3 @@ def test_a_stranger_cannot_flood_the_cache(node):
         bodies(node, f"/flood.bin?{number}", 4)
     seconds = int(time.time()) - begun + 2
     assert sum(map(len, cached(node))) < seconds << 20 and not is_cached(node, "lll")
-
-
-def test_an_operators_copy_of_the_released_behind_lua_serves_files_and_caches_no_page():
-    own = Front(sites(**SITES))
-    own.supervised.write("services/lighttpd/behind.lua.in", pathlib.Path(__file__).with_name("released").joinpath("behind.lua.in").read_text())
-    with own:
-        own.file("b.example", "index.php", PAGE)
-        assert own.ask("/name.txt").body == b"b.example" and len(bodies(own, "/captcha.png")) == 16

@@ -273,43 +273,10 @@ def test_a_link_that_is_swapped_in_after_the_check_is_stopped_by_the_kernel():
     assert "mine" in bodies and SECRET not in bodies
 
 
-RELEASED = pathlib.Path(__file__).with_name("released")
-
-
-@pytest.mark.parametrize("own", ["lighttpd.conf.in", "lighttpd.service"])
-def test_an_operators_copy_of_a_released_file_works_and_is_safe(own):
-    patterns = " *.sql composer.json /exports/*.csv /logs/**/today"
-    with Site(SITES.replace(patterns, ""), own=[RELEASED / own]) as site:
-        # The old configuration would guard nothing by them, so they are refused.
-        cluster = pathlib.Path(site.supervised.config, "cluster.conf")
-        cluster.write_text(cluster.read_text().replace("/deep/er", "/deep/er" + patterns))
-        assert ("patterns need" in site.supervised.ctl("reload", "--check").stderr) == (own == "lighttpd.conf.in")
-        fill(site)
-        put(site, "b.example", "releases/1/page.php", TELL)
-        put(site, "b.example", "releases/1/style.css", "open")
-        link(site, "b.example", "current", "releases/1")
-        link(site, "b.example", "theirs.txt", "../a.example/name.txt")
-        assert site.ask("/current/style.css").body == b"open"
-        assert site.tell("/current/page.php/a/b")["server"]["PATH_INFO"] == "/a/b"
-        assert site.tell("/any/page")["script"] == site.tell("/")["script"] == "index.php"
-        assert site.ask("/current").getheader("Location") == "/current/"
-        assert site.ask("/theirs.txt").status == 403
-        moved = site.ask("/sale", method="POST", body="a=b")
-        assert (moved.status, moved.getheader("Location")) == (302, "/offers")
-        for path in ("/.env/%E4", "/closed/plain.txt/%E4", "/members/page.php/%E4", "/uploads/page.php/%E4", "/wp-config.php.bak"):
-            assert site.enter(path).status in (400, 401, 403), path
-        assert site.ask("/.well-known/acme-challenge/x?p=7", "c.example").status == 404
-        assert site.enter("/members/page.php", "anna:secret").body == b"MARKER"
-
-
-@pytest.mark.parametrize("front, own", [(False, None), (False, "served.lua.in"), (False, "lighttpd.service"), (False, "lighttpd.conf.in"),
-                                        (True, None), (True, "served.lua.in"), (True, "behind.lua.in")])
-def test_redirects_and_headers_hold_with_a_copy_of_a_released_file(front, own):
+@pytest.mark.parametrize("web", [Site, Front])
+def test_redirects_and_headers_hold(web):
     cluster = CLUSTER.replace("cache = 1h\n", "cache = 1h\nhsts = 1\n").replace("balance = sticky\n", "https = redirect\n")
-    site = Front(cluster) if front else Site(cluster, own=[RELEASED / own] if own else [])
-    if front and own:
-        site.supervised.write(f"services/lighttpd/{own}", (RELEASED / own).read_text())
-    with site:
+    with web(cluster) as site:
         site.file("b.example", "style.css", "p {}")
         site.file("b.example", "own.php", "<?php header('Strict-Transport-Security: max-age=5');")
         for path, host, expected in (("/old.html?a", "b.example", (301, "/new?a")), ("/sale", "b.example", (302, "/winter%20sale")),
@@ -320,8 +287,7 @@ def test_redirects_and_headers_hold_with_a_copy_of_a_released_file(front, own):
         response = site.enter("/style.css")
         assert [response.getheader(name) for name in ("Cache-Control", "Strict-Transport-Security", "X-Frame-Options")] == [
             "max-age=3600", "max-age=86400", "SAMEORIGIN"]
-        # lighttpd's own module adds a second one, and so differed from the front proxy.
-        assert own == "lighttpd.conf.in" or site.enter("/own.php").getheader("Strict-Transport-Security") == "max-age=5"
+        assert site.enter("/own.php").getheader("Strict-Transport-Security") == "max-age=5"
 
 
 def test_an_early_error_gets_the_page_of_its_own_site(site):

@@ -105,7 +105,7 @@ echo json_encode(['script' => basename(__FILE__), 'server' => $_SERVER, 'get' =>
 """
 
 
-def shipped(folder, place, port, own=()):
+def shipped(folder, place, port):
     """A service file and its templates, with other places. `own`: files that take the place of those with their names."""
     instead = {
         "/srv": f"{place}/srv",
@@ -125,7 +125,7 @@ def shipped(folder, place, port, own=()):
     for path in source_of(folder).iterdir():
         if path.suffix not in (".service", ".in"):
             continue
-        text = next((file for file in own if file.name == path.name), path).read_text(encoding="utf-8")
+        text = path.read_text(encoding="utf-8")
         for before, after in instead.items():
             text = text.replace(before, after)
         text = re.sub(r"(0\.0\.0\.0|127\.0\.0\.1):80\b", f"127.0.0.1:{port}", text)
@@ -139,7 +139,7 @@ class Site:
 
     front = False
 
-    def __init__(self, cluster=CLUSTER, own=()):
+    def __init__(self, cluster=CLUSTER):
         # Not below /tmp: the services have a /tmp of their own.
         self.place = tempfile.mkdtemp(prefix="web-server-", dir="/var/tmp")
         os.chmod(self.place, 0o755)
@@ -147,7 +147,7 @@ class Site:
         ports = {f"port_{name}": free_port_below(32768) for name in "abcde"}
         files = {"cluster.conf": f"php-version = {PHP_VERSION}\n" + cluster.format(**ports)}
         for folder in ("lighttpd", "php-cgi", "access-log"):
-            files.update(shipped(folder, self.place, self.port, own))
+            files.update(shipped(folder, self.place, self.port))
         for name, owner in {"access-log": "www-data", "passwords": "www-data", "lighttpd": "root"}.items():
             os.mkdir(os.path.join(self.place, name))
             shutil.chown(os.path.join(self.place, name), owner)

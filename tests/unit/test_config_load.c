@@ -231,7 +231,7 @@ static void each_share_has_its_own(void **state)
 	config_file("services/s@.service", "start = /bin/x %{share.user}:%{share.port} "
 					   "%{share.seccomp} %{share.programs}\n"
 					   "user = %{share.user}\nseccomp = %{share.seccomp}\n");
-	config_file("services/all.service", "start = /bin/x %{ports} %{balance}\n");
+	config_file("services/all.service", "start = /bin/x %{ports}\n");
 	struct config *config = config_good("t", "php1");
 	const struct service_def *a = config_service(config, "s@a.example");
 	const struct service_def *b = config_service(config, "s@b.example");
@@ -248,7 +248,6 @@ static void each_share_has_its_own(void **state)
 	assert_int_equal(b->uid, 1002);
 	assert_string_equal(config_service(config, "all")->start.argv.word[1], port);
 	assert_string_equal(config_service(config, "all")->start.argv.word[2], "9002");
-	assert_string_equal(config_service(config, "all")->start.argv.word[3], "least-connection");
 	config_free(config);
 }
 
@@ -259,14 +258,13 @@ static void what_a_site_needs_as_words(void **state)
 	char text[4096];
 	snprintf(text, sizeof(text),
 		 "%sworkers = 6\nmemory = 256M\nupload = 2G\nnames = shop.example *.shop.example\n"
-		 "php = precision=1 \"user_agent=x y\"\nno-php = /up\n",
+		 "php = precision=1 \"user_agent=x y\"\n",
 		 CLUSTER_CONF);
 	config_file("cluster.conf", text);
 	config_file("profiles/t.profile", "services = s@%{shares}\n");
 	config_file("services/s@.service",
 		    "start = /bin/x %{share.workers} %{share.memory} %{share.upload} "
-		    "%{share.post}/%{share.post-kib} [%{share.names:,}] -d%{share.php} "
-		    "%{share.no-php}\n");
+		    "%{share.post}/%{share.post-kib} [%{share.names:,}] -d%{share.php}\n");
 	struct config *config = config_good("t", "php1");
 	const struct words *a = &config_service(config, "s@a.example")->start.argv;
 	const struct words *b = &config_service(config, "s@b.example")->start.argv;
@@ -279,14 +277,13 @@ static void what_a_site_needs_as_words(void **state)
 					   "2148532224/2098176",
 					   "[b.example,www.b.example,shop.example]",
 					   "-dprecision=1",
-					   "-duser_agent=x y",
-					   "/up"};
+					   "-duser_agent=x y"};
 	assert_int_equal(a->count, 6);
 	/* As many as suit the machine. */
 	assert_in_range(atoi(a->word[1]), WORKERS_MIN, WORKERS_MAX);
 	for (size_t i = 0; i < a->count; i++)
 		assert_string_equal(a->word[i], of_a[i]);
-	assert_int_equal(b->count, 9);
+	assert_int_equal(b->count, 8);
 	for (size_t i = 0; i < b->count; i++)
 		assert_string_equal(b->word[i], of_b[i]);
 	config_free(config);
@@ -685,13 +682,9 @@ static void what_overrides_what(void **state)
 	assert_string_equal(config->service[0].file, "(built-in)/services/node/network.service");
 	config_free(config);
 
-	/* Its template is in the feature's folder, or in the folder that the service had before. */
+	/* Its template is in the feature's folder. */
 	config_file("services/network.service",
 		    "start = /bin/own\ntemplate = own.in -> /run/own\n");
-	config_file("services/network/own.in", "former");
-	config = config_good("t", NULL);
-	assert_string_equal(config->service[0].template[0].text, "former");
-	config_free(config);
 	config_file("services/node/own.in", "present");
 	config = config_good("t", NULL);
 	assert_string_equal(config->service[0].template[0].text, "present");

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "services/node/network/lockout.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
@@ -209,7 +208,7 @@ static void resolve(struct parser *parser)
 						  "found an endpoint or a card with IPv6, expected "
 						  "network = wireguard too");
 		if (settings->operator_from.count || settings->sites_may_reach.count ||
-		    (settings->closes_private && cluster_key_user(cluster, "private-networks")))
+		    (settings->closes_private && key_line(section_keys(SECTION_TOP), parser->key_line[SECTION_TOP], "private-networks")))
 			config_report_add(
 				parser->report, parser->file, 0,
 				"found operator-from, sites-may-reach or private-networks, "
@@ -400,22 +399,11 @@ static const struct worker workers[] = {
 	{0},
 };
 
-static bool closes_private(const struct cluster *cluster)
-{
-	return network_settings(cluster)->closes_private;
-}
-
-static const struct override_rule override_rules[] = {
-	{"private-networks", {"network/firewall.nft.in:%{firewall.private"}, closes_private},
-	{0},
-};
-
 const struct feature network_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct network_settings), &defaults},
 	.keys[KEYS_MEMBER] = {member_keys, 0, NULL},
 	.resolve = resolve,
 	.refuse_change = network_lockout,
-	.override_rules = override_rules,
 	.variables = variables,
 	.workers = workers,
 };

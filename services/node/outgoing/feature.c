@@ -9,7 +9,6 @@
 #include "services/node/names/feature.h"
 #include "services/node/network/feature.h"
 #include "src/cli/verbs.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 #include "src/syntax/values.h"
@@ -127,14 +126,6 @@ static enum limiter limiter_of(const struct cluster *cluster, const struct clust
 									 : LIMITED_BY_SANDBOX;
 }
 
-static bool needs_sandbox(const struct cluster *cluster)
-{
-	for (size_t i = 0; i < cluster->share_count; i++)
-		if (limiter_of(cluster, &cluster->share[i]) == LIMITED_BY_SANDBOX)
-			return true;
-	return false;
-}
-
 static struct words open_ports(const struct cluster_share *site)
 {
 	return site_is_arriving(site) ? (struct words){0} : outgoing_site(site)->ports;
@@ -228,23 +219,11 @@ static const struct worker workers[] = {
 	{0},
 };
 
-#define KEYS "outgoing arriving port-25"
-/* An earlier firewall.nft.in removes all tables, ours too. */
-static const struct override_rule override_rules[] = {
-	{KEYS, {"network/firewall.nft.in:delete table inet firewall"}, has_firewall},
-	{KEYS, {"network/cards.service:%{outgoing}"}, has_firewall},
-	{"outgoing arriving", {"php-cgi/php-cgi@.service:%{share.connect}"}, needs_sandbox},
-	{"outgoing arriving", {"tasks/command@.service:%{share.connect}"}, needs_sandbox},
-	{"outgoing", {"tasks/cron@.service:%{share.connect}"}, needs_sandbox},
-	{0},
-};
-
 const struct feature outgoing_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct outgoing_settings), NULL},
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct outgoing_site), NULL},
 	.resolve = resolve,
 	.refuse_change = refuse_change,
-	.override_rules = override_rules,
 	.variables = variables,
 	.verbs = verbs,
 	.workers = workers,

@@ -246,16 +246,6 @@ static const struct key site_keys[] = {
 	{0},
 };
 
-/* `moving` counts, so that a move fails before its hand-over. */
-#define KEYS "moving moved-to moved-from"
-static const struct override_rule override_rules[] = {
-	{KEYS, {"nginx/nginx.conf.in:$is_forwarder"}, NULL},
-	{KEYS, {"nginx/sites.conf.in:%{share.moved-name}"}, NULL},
-	{KEYS, {"nginx/nginx.service:targets.pem.in"}, NULL},
-	{KEYS, {"settings/settings-store.service:moves"}, NULL},
-	{0},
-};
-
 static const struct verb verbs[] = {
 	{"handover", cmd_handover, "STEP NAME TOKEN [VALUE...]", "one step of `site move`",
 	 .role = VERB_ADMIN, .node = "operator", .service = "settings-store", .spread = VERB_ONCE},
@@ -271,7 +261,6 @@ const struct feature move_feature = {
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct move_site), NULL},
 	.resolve = resolve,
 	.refuse_change = refuse_change,
-	.override_rules = override_rules,
 	.variables = variables,
 	.verbs = verbs,
 	.workers = workers,

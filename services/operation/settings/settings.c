@@ -12,6 +12,8 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/x25519.h"
+#include "src/compile/overrides.h"
+#include "src/worker/alarms.h"
 
 #define PATIENCE_MS 1000 /* for the first answer, before the node goes on with what it has */
 
@@ -67,6 +69,21 @@ bool settings_hear(struct settings *settings, struct settings_peer *peer,
 	return false;
 }
 
+/* `refused`: the newest settings were. */
+static void raise_alarms(const struct settings *settings, bool refused)
+{
+	static struct config_report stale;
+
+	stale.count = 0;
+	overrides_check(&stale, settings->directory);
+	config_report_log(&stale);
+	if (refused)
+		alarm_add("settings", nullptr, "the newest are refused here, the log says why");
+	if (stale.count > 0)
+		alarm_add("override", nullptr, "%s", stale.finding[0]);
+	alarms_raise(false);
+}
+
 bool settings_take(struct settings *settings, int64_t number, const char *archive, size_t bytes,
 		   char *text)
 {
@@ -77,13 +94,11 @@ bool settings_take(struct settings *settings, int64_t number, const char *archiv
 		return true;
 	store_day(number, day);
 	const bool good = place_take(settings->directory, archive, bytes, text);
-	if (good) {
+	if (good)
 		log_info("settings of %s UTC are in place", day);
-		worker_alarm("", false);
-	} else {
+	else
 		log_warnx("settings of %s UTC are refused, this node keeps its own: %s", day, text);
-		worker_alarm("settings: the newest are refused here, the log says why", false);
-	}
+	raise_alarms(settings, !good);
 	return good;
 }
 
@@ -166,6 +181,7 @@ int settings_worker(int argc, char **argv)
 	settings.store = argc == 2 ? argv[1] : NULL;
 	settings.ready_by_ms = loop_now_ms() + PATIENCE_MS;
 	settings.apply.caller.fd = -1;
+	raise_alarms(&settings, false);
 	follow_renew(&settings);
 	if (serve_open(&settings) < 0)
 		return 1;

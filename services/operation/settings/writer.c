@@ -13,10 +13,12 @@
 #include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/tar.h"
 #include "src/cli/answer.h"
 #include "src/cli/confirm.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/parse.h"
+#include "src/compile/overrides.h"
 #include "src/config/config.h"
 
 #define TRIES 100 /* each one is lost only to another command */
@@ -138,6 +140,39 @@ static const char *ask_features(struct writer *writer, const struct bundle *bund
 	return why;
 }
 
+struct stale {
+	const struct bundle *present;
+	struct config_report report;
+	bool is_new; /* one of the reported files differs from the present one */
+};
+
+static int check_override(void *owner, const struct tar_file *file)
+{
+	struct stale *stale = owner;
+	const size_t before = stale->report.seen;
+	const auto old = bundle_find(stale->present, file->name);
+
+	if (file->data)
+		override_check(&stale->report, file->name, file->name, file->data, file->bytes);
+	if (stale->report.seen > before)
+		stale->is_new |= !old.text || old.size != file->bytes ||
+				 memcmp(old.text, file->data, old.size) != 0;
+	return 0;
+}
+
+/* One that is in effect already has its alarm, and must not block the suspension of a site. */
+static const char *find_stale(const struct writer *writer, const struct bundle *new, bool warn)
+{
+	struct stale stale = {.present = &writer->present->bundle};
+
+	tar_each(new->archive, new->used, check_override, &stale);
+	if (warn)
+		config_report_log(&stale.report);
+	return stale.is_new && !writer->options->force
+		       ? "an override is stale. --force applies it, and raises an alarm"
+		       : nullptr;
+}
+
 static bool go(struct writer *writer, struct shown *shown)
 {
 	if (!writer->options->yes && !shown->confirmed &&
@@ -194,7 +229,9 @@ static bool propose(struct writer *writer, const struct bundle *new, struct show
 		shown->confirmed = false;
 		compare_show(shown->differences.text);
 	}
-	const char *why = ask_features(writer, new, is_news);
+	const char *why = find_stale(writer, new, is_news);
+	if (!why)
+		why = ask_features(writer, new, is_news);
 	if (why) {
 		log_warnx("not applied: %s", why);
 		return false;

@@ -8,7 +8,6 @@
 #include "services/operation/site/site_edit.h"
 #include "src/cli/commands.h"
 #include "src/cli/verbs.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
@@ -134,18 +133,12 @@ static const struct worker workers[] = {
 	{0},
 };
 
-static const struct override_rule override_rules[] = {
-	{"arriving", {"certificates/certificates.service:arrivals"}, NULL},
-	{0},
-};
-
 const struct feature site_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct site_settings), NULL},
 	.resolve = resolve,
 	.warn = warn,
 	.refuse_change = refuse_change,
 	.warn_of_change = host_names_warn_of_change,
-	.override_rules = override_rules,
 	.verbs = verbs,
 	.workers = workers,
 };

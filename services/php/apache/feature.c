@@ -1,6 +1,5 @@
 #include "services/php/apache/feature.h"
 
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/site_keys.h"
 #include "src/clusterfile/variables.h"
@@ -47,15 +46,8 @@ static const struct variable variables[] = {
 	{0},
 };
 
-static const struct override_rule override_rules[] = {
-	{"htaccess", {"php-cgi/php-cgi@.service:%{share.no-htaccess}"}, NULL},
-	{"htaccess", {"php-cgi/fpm.conf.in:%{share.htaccess}"}, NULL},
-	{0},
-};
-
 const struct feature apache_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(struct apache_site)},
 	.resolve = resolve,
-	.override_rules = override_rules,
 	.variables = variables,
 };

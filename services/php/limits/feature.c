@@ -6,7 +6,6 @@
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/workers.h"
 #include "services/php/versions/feature.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 
 #define CPU_PERCENT_MIN 5
@@ -97,17 +96,8 @@ static const struct worker workers[] = {
 	{0},
 };
 
-static const struct override_rule override_rules[] = {
-	{"total-memory", {"php-cgi/php-cgi@.service:%{share.total-memory}"}, NULL},
-	{"cpu", {"php-cgi/php-cgi@.service:%{share.cpu}"}, NULL},
-	{"processes", {"php-cgi/php-cgi@.service:%{share.processes}"}, NULL},
-	{"open-files sockets", {"php-cgi/site-limits.service:meters"}, NULL},
-	{0},
-};
-
 const struct feature limits_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(struct limits_site), &defaults},
-	.override_rules = override_rules,
 	.variables = variables,
 	.workers = workers,
 };

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/site_keys.h"
 #include "src/clusterfile/variables.h"
@@ -86,15 +85,8 @@ static const struct variable variables[] = {
 	{0},
 };
 
-static const struct override_rule override_rules[] = {
-	{"shell", {"php-cgi/php-cgi@.service:%{share.shell}"}, NULL},
-	{"old-path", {"php-cgi/php-cgi@.service:%{share.old-path}"}, NULL},
-	{0},
-};
-
 const struct feature shell_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(struct shell_site)},
 	.resolve = resolve,
-	.override_rules = override_rules,
 	.variables = variables,
 };

@@ -1,7 +1,6 @@
 #include "services/php/time-zone/feature.h"
 
 #include "services/php/time-zone/zones.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 
@@ -44,16 +43,7 @@ static const struct variable variables[] = {
 	{0},
 };
 
-static const struct override_rule override_rules[] = {
-	{"time-zone", {"php-cgi/php-cgi@.service:%{share.time-zone}"}, NULL},
-	{"time-zone", {"php-cgi/cron@.service:%{share.time-zone}"}, NULL},
-	{"time-zone", {"php-cgi/command@.service:%{share.time-zone}"}, NULL},
-	{"time-zone", {"database/mariadb.cnf.in:'_zone_'"}, NULL},
-	{0},
-};
-
 const struct feature time_zone_feature = {
 	.keys[KEYS_SITE] = {keys, sizeof(const char *)},
-	.override_rules = override_rules,
 	.variables = variables,
 };

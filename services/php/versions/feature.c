@@ -4,7 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 
@@ -145,22 +144,10 @@ static const struct worker workers[] = {
 	{0},
 };
 
-static bool uses_other_version(const struct cluster *cluster)
-{
-	return php_version_sites(cluster, php_version_default()) < cluster->share_count;
-}
-
-static const struct override_rule override_rules[] = {
-	{"php-version", {"php-cgi/php-cgi@.service:%{share.php-"}, uses_other_version},
-	{"php-extensions", {"php-cgi/php-cgi@.service:%{share.php-ini-folders}"}, NULL},
-	{0},
-};
-
 const struct feature versions_feature = {
 	.keys[KEYS_TOP] = {top_keys, sizeof(struct php_cluster)},
 	.keys[KEYS_SITE] = {site_keys, sizeof(struct versions_site)},
 	.warn = warn,
-	.override_rules = override_rules,
 	.variables = variables,
 	.workers = workers,
 };

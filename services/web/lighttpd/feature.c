@@ -140,7 +140,6 @@ const struct feature lighttpd_feature = {
 	.keys[KEYS_SITE] = {web_site_keys, sizeof(struct web_site), &site_defaults},
 	.resolve = resolve,
 	.warn = warn,
-	.override_rules = web_override_rules,
 	.variables = web_variables,
 	.workers = workers,
 };

@@ -2,7 +2,6 @@
 #ifndef SUPERVISOR_SERVICES_LIGHTTPD_FEATURE_H
 #define SUPERVISOR_SERVICES_LIGHTTPD_FEATURE_H
 
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/variables.h"
 #include "src/site/site.h"
 #include "src/syntax/keys.h"
@@ -68,7 +67,6 @@ struct site_place web_site_place(const struct cluster_share *site);
 bool web_php_sources(struct arena *arena, const struct cluster *cluster, struct words *sources);
 
 extern const struct key web_top_keys[], web_site_keys[];
-extern const struct override_rule web_override_rules[];
 extern const struct variable web_variables[];
 
 int one_address_worker(int argc, char **argv);

@@ -97,106 +97,17 @@ char *site_hosts(struct arena *arena, const struct cluster *cluster,
 					   : site_own_hosts(arena, cluster, share);
 }
 
-/* A text in which $ and % stand for themselves. */
-static void put_target(FILE *out, const char *text, size_t length)
-{
-	for (size_t i = 0; i < length; i++) {
-		if (text[i] == '$' || text[i] == '%')
-			fputc(text[i], out);
-		fputc(text[i], out);
-	}
-}
-
-char *site_redirect(struct arena *arena, const struct cluster_share *share, size_t index)
-{
-	const char *from = web_site(share)->redirects.word[index],
-		   *to = web_site(share)->redirects.word[index + 1];
-	const size_t from_length = strcspn(from, "*"), to_length = strcspn(to, "*#");
-	char *text = NULL;
-	size_t size = 0;
-	FILE *out = open_memstream(&text, &size);
-
-	if (!out)
-		return NULL;
-	if (from[0] != '/') {
-		const char *code = strncmp(to, FOR_NOW, strlen(FOR_NOW)) == 0 ? FOR_NOW : "";
-		/* Without a scheme: whoever came by HTTPS, through a proxy, goes on with it. */
-		fprintf(out, "== \"%s\" { url.redirect = ( \"\" => \"%s//%s${url.path}${qsa}\" ) }",
-			from, code, to + strlen(code));
-		return finish(arena, out, &text, &size);
-	}
-	/* The number tells patterns apart that are the same but for small and capital letters: of
-	 * those lighttpd refuses the second. */
-	fprintf(out, "\"(?#%zu)^\\Q%.*s\\E", index / 2, (int)from_length, from);
-	if (from[from_length])
-		fputs("(.*)", out);
-	else
-		fputs(strchr(from, '?') ? "$" : "(?:\\?|$)", out);
-	fputs("\" => \"", out);
-	put_target(out, to, to_length);
-	/* The query belongs before a fragment. */
-	const char *rest = to + to_length, *star = strchr(rest, '*');
-	if (!from[from_length] && !strchr(from, '?'))
-		fputs("${qsa}", out);
-	put_target(out, rest, strcspn(rest, "*"));
-	if (star)
-		fputs("$1", out);
-	fputc('"', out);
-	return finish(arena, out, &text, &size);
-}
-
-char *site_header(struct arena *arena, const struct cluster_share *share, size_t index)
-{
-	const char *header = web_site(share)->headers.word[index], *value = strchr(header, ':') + 1;
-	char *text = NULL;
-	size_t size = 0;
-	FILE *out = open_memstream(&text, &size);
-
-	if (!out)
-		return NULL;
-	fprintf(out, "\"%.*s\" => \"", (int)(value - header) - 1, header);
-	for (value += strspn(value, " \t"); *value; value++) {
-		if (*value == '"')
-			fputc('\\', out);
-		fputc(*value, out);
-	}
-	fputc('"', out);
-	return finish(arena, out, &text, &size);
-}
-
-/* An application has its pages also behind the name of a script: /index.php/admin. */
-char *site_guarded(struct arena *arena, const struct cluster_share *share, size_t index)
-{
-	const char *path = web_site(share)->passwords.word[index];
-
-	return arena_printf(arena, "(?#%zu)" SITE_BY_HTTPS "(?:/.*\\.php)?\\Q%s\\E(?:/|$)",
-			    index / 2, path[1] ? path : "");
-}
-
-/* `condition` is what the request is compared with. Browsers keep one password for each realm. */
-static char *ask_password(struct arena *arena, const struct cluster_share *share, size_t index,
-			  const char *condition)
+/* Browsers keep one password for each realm. */
+char *site_password(struct arena *arena, const struct cluster_share *share, size_t index)
 {
 	char file[SITE_FILE_BYTES];
 
 	site_password_file(file, share, index);
-	return condition
-		       ? arena_printf(arena,
-				      "\"%s\" { auth.backend.htpasswd.userfile = var.passwords + "
-				      "\"%s\" auth.require = ( \"\" => ( \"method\" => \"basic\", "
-				      "\"realm\" => \"%s\", \"require\" => \"valid-user\" ) ) }",
-				      condition, file, web_site(share)->passwords.word[index])
-		       : NULL;
-}
-
-char *site_password(struct arena *arena, const struct cluster_share *share, size_t index)
-{
-	return ask_password(arena, share, index, site_guarded(arena, share, index));
-}
-
-char *site_numbered_password(struct arena *arena, const struct cluster_share *share, size_t index)
-{
-	return ask_password(arena, share, index, arena_printf(arena, "%zu", index / 2));
+	return arena_printf(arena,
+			    "\"%zu\" { auth.backend.htpasswd.userfile = var.passwords + \"%s\" "
+			    "auth.require = ( \"\" => ( \"method\" => \"basic\", "
+			    "\"realm\" => \"%s\", \"require\" => \"valid-user\" ) ) }",
+			    index / 2, file, web_site(share)->passwords.word[index]);
 }
 
 void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share, size_t index)

@@ -10,8 +10,6 @@
 #include "src/base/arena.h"
 #include "src/site/site.h"
 
-/* Whoever gives out certificates asks by http, and knows no password. */
-#define SITE_BY_HTTPS	"^(?!/\\.well-known/acme-challenge/)"
 #define SITE_FILE_BYTES (NAME_BYTES + PASSWORD_FILE_MAX + 1)
 
 /*
@@ -32,23 +30,10 @@ char *site_hosts(struct arena *arena, const struct cluster *cluster,
 char *site_own_hosts(struct arena *arena, const struct cluster *cluster,
 		     const struct cluster_share *share);
 /*
- * Only an operator's copy of an earlier lighttpd.conf.in uses the next two.
- *
- * Pair `index` of the share's redirects, as an element of url.redirect; of two host names, as what
- * follows `$HTTP["host"]`. NULL with errno ENOMEM.
+ * What follows `$REQUEST_HEADER["Site-Password"] ==` for the site's password whose path has this
+ * index. served.lua sets the header to the password's number. NULL: out of memory.
  */
-char *site_redirect(struct arena *arena, const struct cluster_share *share, size_t index);
-/* Header `index` of the share, as an element of setenv.set-response-header. NULL with errno ENOMEM.
- */
-char *site_header(struct arena *arena, const struct cluster_share *share, size_t index);
-/*
- * Password `index` of the share (that of its path): a regular expression of what asks for it, and,
- * with that, what follows `$HTTP["url"] =~`. NULL with errno ENOMEM.
- */
-char *site_guarded(struct arena *arena, const struct cluster_share *share, size_t index);
 char *site_password(struct arena *arena, const struct cluster_share *share, size_t index);
-/* The same for `$REQUEST_HEADER["Site-Password"] ==`: served.lua gives the password's number. */
-char *site_numbered_password(struct arena *arena, const struct cluster_share *share, size_t index);
 /* The name of the copy of its file on web nodes. */
 void site_password_file(char name[SITE_FILE_BYTES], const struct cluster_share *share,
 			size_t index);

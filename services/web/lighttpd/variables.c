@@ -42,103 +42,28 @@ static bool read_only_hosts(struct expansion *e)
 	       variable_add(e, site_own_hosts(e->arena, e->cluster, e->site));
 }
 
-static bool add_redirects(struct expansion *e, bool of_paths)
+static bool read_moved_hosts(struct expansion *e)
 {
 	const struct words *redirects = &web_site(e->site)->redirects;
 	bool good = true;
 
 	for (size_t i = 0; good && i < redirects->count; i += 2)
-		if ((redirects->word[i][0] == '/') == of_paths)
-			good = variable_add(e, site_redirect(e->arena, e->site, i));
+		good = redirects->word[i][0] == '/' || variable_add(e, redirects->word[i]);
 	return good;
-}
-
-static bool read_redirects(struct expansion *e)
-{
-	return add_redirects(e, true);
-}
-
-static bool read_moved_hosts(struct expansion *e)
-{
-	return add_redirects(e, false);
-}
-
-static bool read_headers(struct expansion *e)
-{
-	bool good = true;
-
-	for (size_t i = 0; good && i < web_site(e->site)->headers.count; i++)
-		good = variable_add(e, site_header(e->arena, e->site, i));
-	return good;
-}
-
-static bool add_passwords(struct expansion *e,
-			  char *(*format)(struct arena *, const struct cluster_share *, size_t))
-{
-	bool good = true;
-
-	for (size_t i = 0; good && i < web_site(e->site)->passwords.count; i += 2)
-		good = variable_add(e, format(e->arena, e->site, i));
-	return good;
-}
-
-static bool read_passwords(struct expansion *e)
-{
-	return add_passwords(e, site_password);
 }
 
 static bool read_password_files(struct expansion *e)
 {
-	return add_passwords(e, site_numbered_password);
-}
+	bool good = true;
 
-/* What is served by HTTPS only: the whole site, or else what has a password. */
-static bool read_by_https(struct expansion *e)
-{
-	return web_site(e->site)->https_only ? variable_add(e, SITE_BY_HTTPS)
-					     : add_passwords(e, site_guarded);
-}
-
-/* For templates without share.rules. They take each word for a path, and would guard no name. */
-static bool add_guards(struct expansion *e, const struct words *paths)
-{
-	*e->words = *paths;
-	for (size_t i = 0; i < paths->count; i++)
-		if (paths->word[i][0] != '/' || strchr(paths->word[i], '*'))
-			return place_wrong(e->place,
-					   "%%{%s}: found the pattern \"%s\" of %s, expected plain "
-					   "paths; patterns need %%{share.rules}",
-					   e->name, paths->word[i], e->site->name);
-	return true;
-}
-
-static bool read_closed(struct expansion *e)
-{
-	return add_guards(e, &web_site(e->site)->closed);
-}
-
-static bool read_no_php(struct expansion *e)
-{
-	return add_guards(e, &web_site(e->site)->no_php);
+	for (size_t i = 0; good && i < web_site(e->site)->passwords.count; i += 2)
+		good = variable_add(e, site_password(e->arena, e->site, i));
+	return good;
 }
 
 static bool read_rules(struct expansion *e)
 {
 	return variable_add(e, site_rules(e->arena, e->cluster, e->site));
-}
-
-static bool read_cache(struct expansion *e)
-{
-	const uint32_t seconds = web_site(e->site)->cache_ms / 1000;
-
-	return seconds == 0 || variable_add_number(e, seconds);
-}
-
-static bool read_hsts(struct expansion *e)
-{
-	const uint32_t seconds = web_site(e->site)->hsts_days * 86400;
-
-	return seconds == 0 || variable_add_number(e, seconds);
 }
 
 static bool read_client_requests(struct expansion *e)
@@ -183,31 +108,18 @@ static bool read_php_node_requests(struct expansion *e)
 }
 
 const struct variable web_variables[] = {
-	{"balance", OF_CLUSTER, FORM_TEXT, .at = offsetof(struct web_settings, balance)},
 	{"trusted-proxies", OF_CLUSTER, FORM_WORDS, .at = offsetof(struct web_settings, proxies)},
 	{"client-requests", OF_CLUSTER, FORM_LIST, .read = read_client_requests},
 	{"php-node-requests", OF_CLUSTER, FORM_VALUE, .read = read_php_node_requests},
 	{"php-sources", OF_CLUSTER, FORM_LIST, .read = read_php_sources},
 	{"passwords", OF_CLUSTER, FORM_LIST, .read = read_password_service},
-	{"share.no-php", OF_SITE, FORM_LIST, .read = read_no_php},
-	{"share.closed", OF_SITE, FORM_LIST, .read = read_closed},
 	{"share.root", OF_SITE, FORM_TEXT, .at = offsetof(struct web_site, root)},
 	{"share.balance", OF_SITE, FORM_TEXT, .at = offsetof(struct web_site, balance)},
 	{"share.names", OF_SITE, FORM_LIST, .read = read_names},
 	{"share.hosts", OF_SITE, FORM_VALUE, .read = read_hosts},
 	{"share.only-hosts", OF_SITE, FORM_LIST, .read = read_only_hosts},
-	{"share.redirects", OF_SITE, FORM_LIST, .read = read_redirects},
 	{"share.moved-hosts", OF_SITE, FORM_LIST, .read = read_moved_hosts},
-	{"share.headers", OF_SITE, FORM_LIST, .read = read_headers},
-	{"share.passwords", OF_SITE, FORM_LIST, .read = read_passwords},
 	{"share.password-files", OF_SITE, FORM_LIST, .read = read_password_files},
 	{"share.rules", OF_SITE, FORM_VALUE, .read = read_rules},
-	{"share.by-https", OF_SITE, FORM_LIST, .read = read_by_https},
-	{"share.rewrite", OF_SITE, FORM_MAYBE, .at = offsetof(struct web_site, front_controller),
-	 .text = "front-controller"},
-	{"share.https", OF_SITE, FORM_MAYBE, .at = offsetof(struct web_site, https_only),
-	 .text = "redirect"},
-	{"share.cache", OF_SITE, FORM_LIST, .read = read_cache},
-	{"share.hsts", OF_SITE, FORM_LIST, .read = read_hsts},
 	{0},
 };

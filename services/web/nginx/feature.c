@@ -12,7 +12,6 @@
 #include "services/web/page-cache/feature.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
-#include "src/clusterfile/overrides.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
 
@@ -82,24 +81,10 @@ static const struct worker workers[] = {
 	{0},
 };
 
-static bool has_nginx(const struct cluster *cluster)
-{
-	return web_settings(cluster)->front;
-}
-
-static const struct override_rule override_rules[] = {
-	{"client-connections", {"nginx/nginx.conf.in:client-connections}"}, NULL},
-	{"proxy-protocol-from", {"nginx/nginx.conf.in:proxy_protocol"}, has_nginx},
-	{"block block-agent block-query", {"nginx/nginx.conf.in:if ($blocked)"}, NULL},
-	{"block block-agent block-query", {"nginx/sites.conf.in:%{share.block}"}, NULL},
-	{0},
-};
-
 const struct feature nginx_feature = {
 	.keys[KEYS_TOP] = {block_top_keys, sizeof(struct blocks), NULL},
 	.keys[KEYS_SITE] = {block_site_keys, sizeof(struct blocks), NULL},
 	.resolve = resolve,
-	.override_rules = override_rules,
 	.variables = nginx_variables,
 	.workers = workers,
 };

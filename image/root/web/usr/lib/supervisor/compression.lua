@@ -137,7 +137,7 @@ local function count_refusal(site)
 	return refusals[site].count >= REFUSALS_MANY
 end
 
--- Call it last, when the response's type and body are final. `served` is served.lua, which may be an operator's earlier copy.
+-- Call it last, when the response's type and body are final. `served` is served.lua.
 function compression.limit(r, served)
 	local site, server = r.req_env["RESPONSE_OF"], r.req_env["FRONT_PROXY"] and "nginx" or "lighttpd"
 	local bytes = r.resp_body.len or tonumber((r.resp_header["Content-Length"] or ""):match("^%d+$") or "")

@@ -1,9 +1,6 @@
 -- A site's keys `redirect`, `https`, `header`, `hsts` and `cache`. services/web/lighttpd/rules.h describes the text of the rules.
 --
 -- lighttpd alone runs this script before both runs of served.lua, and again before the response. behind.lua loads it as a library.
---
--- It is no template, so the rules hold whichever template or service file an operator has copied from an earlier release. Each release's
--- lighttpd.service may read /usr/lib.
 
 local function build()
 	local rules, known = {}, {}
