@@ -24,7 +24,7 @@ def is_item(item: Any) -> bool:
 
 
 def of_service(service: dict[str, Any], sites: Collection[str]) -> Iterator[Alarm]:
-    """An older node, like a program that is no worker, has one text for all. Each site in it gets its own part."""
+    """A program that is no worker has one text for all. Each site in it gets its own part."""
     items = service.get("alarms")
     if isinstance(items, list) and items and all(map(is_item, items)):
         yield from (Alarm(item["kind"], item["site"] if item["site"] in sites else "", item["text"]) for item in items)

@@ -24,7 +24,6 @@ SHAPES: dict[str, Any] = {
 # On a node that holds a service address, these stop the sites. services/operation/monitor/problems.c has the same for the status page.
 VITAL_SERVICES = ("address", "database", "lighttpd", "mariadb", "nfsd", "nginx", "ocfs2", "serve", "web")
 VITAL_ALARMS = ("full", "read-only", "recovery", "stuck", "database/down", "database/disk-full")
-OLDER_VITAL_ALARMS = ("database: the server does not answer", "database: the disk is full")
 # What the lack of a key costs. It is a problem until the key is set, or is `none`.
 ESSENTIAL = {"backup": "there are no backups", "notify": "nobody is told of problems", "mail-relay": "the sites cannot send mail"}
 SITES_APART = 3  # the same alarm of more sites is one problem
@@ -86,7 +85,7 @@ def node_problems(member: Row, response: Row | None, error: str | None) -> Itera
 
 
 def is_vital(alarm: alarms.Alarm) -> bool:
-    return not alarm.site and alarm.kind in VITAL_ALARMS or f"{alarm.kind}: {alarm.text}".startswith(OLDER_VITAL_ALARMS)
+    return not alarm.site and alarm.kind in VITAL_ALARMS
 
 
 def is_missing(service: Row, held: list[str]) -> bool:
@@ -187,7 +186,7 @@ def judge(responses: Responses, errors: dict[str, str]) -> Row:
         report["addresses"] = [{key: lease[key] for key in ("name", "address", "holder", "prefer")} for lease in view["lease"]]
         for listed in sorted((one["site list"] for one in responses.values() if "site list" in one), key=lambda one: one["disk_bytes"])[-1:]:
             report.update(sites=[site["site"] for site in listed["sites"]], disk_bytes=listed["disk_bytes"], free_bytes=listed["free_bytes"])
-            report["lacks"] = listed["lacks"] if fits(listed.get("lacks"), [str]) else []  # an older node sends none
+            report["lacks"] = listed["lacks"] if fits(listed.get("lacks"), [str]) else []
         problems += [*cut_off(responses, view), *service_problems(responses, view, set(report["sites"])), *setup_problems(report["lacks"])]
     problems.sort(key=lambda problem: -LEVELS.index(problem.level))
     return {"state": problems[0].level if problems else OK, "problems": [dataclasses.asdict(problem) for problem in problems], **report}

@@ -87,9 +87,3 @@ def convert(network: Network, hardware: list[str], public: str, serves_ipv6: boo
         for family in ("inet", "inet6")[bool(kept):2 - (bool(kept) and serves_ipv6)]:
             dropped += [f"{prefix(one)} on {name}" for one in addresses_of(link, family)]
     return lines, dropped
-
-
-def for_earlier_release(lines: list[str]) -> tuple[list[str], list[str]]:
-    """The lines that it takes, one for each card, and the others."""
-    kept = list({line.split()[0]: line for line in reversed(lines)}.values())
-    return [line for line in lines if line in kept], [line for line in lines if line not in kept]

@@ -29,14 +29,14 @@ class Image:
     disk_mib: int
     command_line: str
     blake2b: dict[str, str]
-    drivers: list[str] = dataclasses.field(default_factory=list)  # patterns of the devices that it can drive; older images name none
+    drivers: list[str] = dataclasses.field(default_factory=list)  # patterns of the devices that it can drive
     kernel: str = ""  # as uname -r
     unfit_kernel: str = ""  # Debian's newest version, if the patches do not fit it
 
     @property
     def program(self) -> pathlib.Path:
-        """For x86_64. Older images have none."""
-        return self.folder / "supervisor" if "supervisor" in self.blake2b else pathlib.Path(os.environ["SUPERVISOR"])
+        """For x86_64."""
+        return self.folder / "supervisor"
 
 
 class NotBuilt(ClientError):
@@ -85,7 +85,7 @@ def build(cluster: str, options: dict[str, list[str]], keep: bool = False) -> di
 
 
 def is_downgrade(image: Image, facts: dict[str, object]) -> bool:
-    """Whether the build has had to take a kernel from before the node's. Nodes of 1.11.0 do not name theirs."""
+    """Whether the build has had to take a kernel from before the node's."""
     def numbers(release: object) -> list[int]:
         return [int(word) for word in re.findall(r"\d{1,9}", str(release).removesuffix("-amd64"))]
 

@@ -238,8 +238,6 @@ class Installation:
 
     def _probe(self, transport: Transport, machine: Machine, ports: list[int]) -> None:
         done = transport.capture(machine.node, probes.words(machine, self.machines, ports, PROBE_S), RESPONSE_S + PROBE_S)
-        if done.returncode == clusters.UsageError.code:  # an image of 1.10.2
-            return
         results = None
         with contextlib.suppress(ValueError):
             results = json.loads(done.stdout)

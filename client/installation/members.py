@@ -123,9 +123,6 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
             raise ClientError(f"{name} is alive: drain it and power it off first")
     facts = waiting.ask(transport, data_node, "machine")
     installation.examine(max(disk["data_bytes"] for disk in facts["disks"]) // MIB if role == "data" else 0)
-    if "upgrade" not in facts:  # the data nodes get a new release last
-        machine.cards, refused = cards.for_earlier_release(machine.cards)
-        machine.dropped += refused
     warn_of_hosts(clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf"))
     secrets = transport.call(data_node, ["machine", "secrets"])
     installation.measure([])

@@ -5,21 +5,20 @@ A node that is not told `machine keep` returns to its old image, so this command
 
 import contextlib
 import hashlib
-import json
 import math
+import re
 from typing import Any
 
 from commands import alarms
 from commands.status import table
-from connection import clusters
 from connection.clusters import ClientError, Node, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say
-from connection.transport import Transport
+from connection.transport import Transport, Unreachable
 from installation import images, members, upgrade_lock, waiting
 
 TRIAL_S = 600
-RECORD = "upgrade.json"  # what the notes say, for nodes of 1.10.2, which keep none
+OLDEST = "1.12.0"  # of the releases whose nodes work beside those of this one
 Facts = dict[str, Any]
 
 
@@ -33,17 +32,29 @@ def spare_slot(facts: Facts) -> str:
 
 def keep_note(transport: Transport, node: Node, facts: Facts, upgrade: str) -> None:
     """The note names an upgrade, and the slot that was permanent before it. `facts`: from before the node's image is changed."""
-    if "upgrade" in facts and not str(facts["upgrade"]).startswith(upgrade):
+    if not str(facts["upgrade"]).startswith(upgrade):
         transport.call(node, ["machine", "note", f"{upgrade}-{facts['permanent']}"])
 
 
-def images_before(transport: Transport, facts: dict[Node, Facts]) -> dict[str, str]:
+def images_before(facts: dict[Node, Facts]) -> dict[str, str]:
     """A node without a note was not reached by the last upgrade."""
     notes = {node.name: str(one["slots"].get(str(one["upgrade"])[-1], "")) for node, one in facts.items() if one.get("upgrade")}
-    path = transport.cluster.folder / RECORD
-    if not notes and not path.exists():
+    if not notes:
         raise ClientError("found no upgrade to undo: name the old images with --images=DIR")
-    return notes or dict(json.loads(path.read_bytes())["before"])
+    return notes
+
+
+def is_too_old(image: str) -> bool:
+    """An image's name ends with its release."""
+    found = re.search(r"(?a) (\d{1,9})\.(\d{1,9})\.(\d{1,9})\Z", image)
+    return found is not None and [*map(int, found.groups())] < [*map(int, OLDEST.split("."))]
+
+
+def require_recent(node: Node, facts: Facts) -> None:
+    """The permanent image counts too: a node on trial may return to it."""
+    for image in (str(facts["slots"].get(facts[slot], "")) for slot in ("running", "permanent")):
+        if is_too_old(image):
+            raise ClientError(f"{node.name} has the release {image.split()[-1]}: upgrade to {OLDEST} first, with the package of {OLDEST}")
 
 
 def stale_override(services: list[dict[str, Any]]) -> str:
@@ -125,7 +136,8 @@ def examine(transport: Transport) -> dict[Node, Facts]:
     waiting.require_spare(transport)
     facts = {}
     for node in nodes:
-        if waiting.ask(transport, node, "machine")["running"] not in ("a", "b"):
+        require_recent(node, first := waiting.ask(transport, node, "machine"))
+        if first["running"] not in ("a", "b"):
             raise ClientError(f"{node.name} was not booted from a disk image: give it one (docs/advanced/by-hand.md#upgrades-by-one-command)")
         upgrade_lock.take(transport, node)
         facts[node] = waiting.ask(transport, node, "machine")
@@ -158,23 +170,27 @@ def targets(facts: dict[Node, Facts], loaded: dict[str, images.Image]) -> tuple[
 
 def run(transport: Transport, command: Command) -> str:
     command.allow("--images", "--back", "--timeout", "--pause", "--yes")
-    back, trial_s, path = command.has("--back"), command.seconds("--timeout", TRIAL_S, least=10), transport.cluster.folder / RECORD
+    back, trial_s = command.has("--back"), command.seconds("--timeout", TRIAL_S, least=10)
     if back and command.value("--images"):
         raise UsageError("expected either --images=DIR or --back")
+    for node in transport.cluster.vms:  # before the images are built, which takes minutes
+        with contextlib.suppress(Unreachable):
+            require_recent(node, waiting.ask(transport, node, "machine"))
     loaded = {} if back else new_images(transport, command)
     facts = examine(transport)
     _, summary = members.current(transport)
     members.require_known(transport, summary)
     members.require_database(summary, loaded)
     pause_s = members.balancer_seconds(command, summary)
-    record = json.loads(path.read_bytes()) if path.exists() else {}
     now = {node.name: permanent_image(facts[node]) for node in facts}
-    target, kept = (now | images_before(transport, facts), "") if back else targets(facts, loaded)
+    target, kept = (now | images_before(facts), "") if back else targets(facts, loaded)
     due = [node for node in facts if now[node.name] != target[node.name]]
     if kept and not due:
         raise ClientError(kept)
     if not due:
         return "all nodes have these images already"
+    if old := next(filter(is_too_old, target.values()), ""):
+        raise ClientError(f"found the image {old}, expected {OLDEST} or later: only the package of {OLDEST} goes further back")
     if lacking := [node.name for node in due if back and (target[node.name] or None) not in facts[node]["slots"].values()]:
         raise ClientError(f"{lacking[0]} no longer has its old image: name the old images with --images=DIR")
     say("\n".join(table([{"name": node.name, "old": now[node.name], "new": target[node.name]} for node in due], name="NODE", old="FROM", new="TO")))
@@ -182,8 +198,6 @@ def run(transport: Transport, command: Command) -> str:
         say(f"warning: {kept}")
     confirm(command, "These nodes will reboot, one at a time.")
 
-    if not back and record.get("after") != target:
-        clusters.replace(path, json.dumps({"before": now, "after": target}, indent=1))
     upgrade = "" if back else hashlib.sha256(" ".join(sorted(set(target.values()))).encode()).hexdigest()[:16]
     for node in facts if upgrade else ():
         keep_note(transport, node, facts[node], upgrade)

@@ -17,7 +17,7 @@ uid_t staging_user(uid_t user)
 }
 
 /* A directory changes last, so an interrupted call can be repeated. */
-static int hand_over(void *everywhere, int directory_fd, const char *name, int depth)
+static int hand_over(void *, int directory_fd, const char *name, int depth)
 {
 	const int fd = openat(directory_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
@@ -28,8 +28,8 @@ static int hand_over(void *everywhere, int directory_fd, const char *name, int d
 		return tree_close(fd, -1);
 	const bool staged = st.st_uid > STAGING_OFFSET && st.st_uid <= staging_user(SITE_USER_MAX);
 	int result = 0;
-	if (S_ISDIR(st.st_mode) && depth < TREE_DEPTH_MAX && (staged || *(bool *)everywhere))
-		result = tree_walk(fd, depth + 1, everywhere, hand_over);
+	if (S_ISDIR(st.st_mode) && depth < TREE_DEPTH_MAX && staged)
+		result = tree_walk(fd, depth + 1, nullptr, hand_over);
 	if (result == 0 && staged)
 		result = fchownat(fd, "", st.st_uid - STAGING_OFFSET, (gid_t)-1, AT_EMPTY_PATH);
 	return tree_close(fd, result);
@@ -37,12 +37,7 @@ static int hand_over(void *everywhere, int directory_fd, const char *name, int d
 
 int staging_hand_over(int fd, const char *name)
 {
-	return hand_over(&(bool){false}, fd, name, 0);
-}
-
-int staging_hand_over_all(int fd)
-{
-	return tree_walk(fd, 0, &(bool){true}, hand_over);
+	return hand_over(nullptr, fd, name, 0);
 }
 
 struct measuring {

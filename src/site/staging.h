@@ -13,8 +13,6 @@
 uid_t staging_user(uid_t user);
 /* If `name` is staged, it and all below it go to the site's user. -1 with errno. */
 int staging_hand_over(int fd, const char *name);
-/* The same for whatever is staged anywhere in an open directory. */
-int staging_hand_over_all(int fd);
 
 /* Negative: the site shrinks. */
 struct staging_growth {

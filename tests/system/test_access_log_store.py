@@ -61,16 +61,11 @@ def test_lines_wait_for_a_takeover_and_old_logs_are_deleted(node):
     assert [log_of(node, "a").count(word) for word in ("first", "notes.txt", "access-2001")] == [1, 1, 0] and starts(node) == before
 
 
-def test_a_site_that_never_rests_has_the_same_log_path_and_its_php_helps_out(node):
-    """A data node of 1.11.0 responds as one that does not serve the site."""
-    fcntl.lockf(node.serving, fcntl.LOCK_UN)
-    node.ask("/name.txt?by-php", "f.example")
-    wait_for("the line", lambda: "by-php" in log_of(node, "f"))
-    fcntl.lockf(node.serving, fcntl.LOCK_EX)
+def test_a_site_that_never_rests_has_the_same_log_path(node):
     assert node.supervised.ctl("stop", "php-cgi@f.example").returncode == 0
     node.ask("/name.txt?by-data-node", "f.example")
     wait_for("the line", lambda: "by-data-node" in log_of(node, "f"))
-    assert log_of(node, "f").count("\n") == 2 and "access-log@f.example" not in services_of(node)
+    assert log_of(node, "f").count("\n") == 1 and "access-log@f.example" not in services_of(node)
 
 
 def test_a_site_cannot_lead_its_log_elsewhere(node):

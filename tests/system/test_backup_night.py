@@ -315,16 +315,3 @@ def test_a_server_that_allows_one_repository_gets_all_sites_there(h):
             h.run("backup", "prove", A)
         finally:
             h.change(":8004/prefix/", ":8000/")
-
-
-def test_a_new_site_is_saved_where_a_data_node_of_the_last_release_finds_it(h):
-    standby, = {"data1", "data2"} - {h.active()}
-    h.do(standby, "stop", "backup")
-    (h.data / f".backup/format-7-{standby}").unlink()
-    site = h.add_site("mixed.example")
-    assert f"until {standby} runs this release" in h.run("backup", "now", site)
-    shared = json.loads(h.restic("snapshots", "--json", "--no-lock", f"--tag=site:{site}"))
-    h.do(standby, "start", "backup")
-    h.run("backup", "now", site)
-    first, *_, last = h.backups(site)
-    assert first["id"] == shared[0]["id"] and last["repository"].endswith(site)

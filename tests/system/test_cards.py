@@ -86,10 +86,9 @@ def test_the_node_has_the_addresses_and_routes_of_the_old_system(client, old, ma
     assert not node.addresses("card1", "inet6") and node.setting("ipv6", "card0", "accept_ra") == "0"
 
 
-def test_only_web_nodes_keep_ipv6_and_an_earlier_release_gets_one_line_for_each_card(client, old):  # noqa: F811
+def test_only_web_nodes_keep_ipv6(client, old):  # noqa: F811
     lines, dropped = converted(client, old, serves_ipv6=False)
     assert "2001:db8::31/64 on eth0" in dropped and not any(map(client.cards.is_ipv6, lines))
-    assert client.cards.for_earlier_release(lines)[0] == [f"{PUBLIC} 203.0.113.31/26 via 203.0.113.1 mtu 1500", f"{PRIVATE} 10.9.0.31/32 mtu 1450"]
 
 
 @pytest.mark.parametrize("macs, said", [(["52:54:00:99:99:99", PRIVATE], "card0: no card has its MAC address: using eth0"),

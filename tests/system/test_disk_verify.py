@@ -117,7 +117,7 @@ def test_a_pass_continues_after_a_reboot_and_a_lost_link(pair):
     assert pair.await_pass() == [LATE]
 
 
-def test_a_peer_of_an_earlier_release_is_waited_for(pair):
+def test_a_peer_without_the_service_is_waited_for(pair):
     pair.interrupted(LATE)
     pair.start("data1", interval_s=86400)
     wait_for("the alarm", lambda: "must run on both" in pair.alarm)

@@ -156,13 +156,3 @@ def test_a_site_that_has_lost_its_workers_leaves_the_node_ready(node):
     os.kill(node.outside(node.status("php-cgi@twin.example")["pid"]), 9)
     assert wait_for("the others are told", lambda: (row := own_row())["services_ready"] < ready and row)["ready"]
     node.wait_state("php-cgi@twin.example", "ready", 2)
-
-
-@product_only
-def test_an_older_copy_of_the_service_file_of_site_limits_runs_and_says_what_it_lacks():
-    older = shipped("site-limits")
-    for added in (" meters", " bpf perfmon net_admin", " bpf capget capset sysinfo", "reads-cluster = shares\n", "ready = notify\n"):
-        assert added in older
-        older = older.replace(added, "")
-    with Site({"site-limits": older, "php-cgi@": shipped("php-cgi@"), "network": NOTHING}, "log php-cgi@%{shares} site-limits") as node:
-        wait_for("the alarm", lambda: "does not count the sites' files and sockets" in node.ctl("why").stdout)

@@ -218,7 +218,7 @@ def test_a_holder_whose_server_fails_is_critical_and_another_node_is_not(h):
             assert any("nfsd@nfs" in text for text in h.json(f"site show {SHOP}")["cluster_problems"]) == (level == "critical")
 
 
-def test_one_text_for_several_sites_is_split_as_that_of_an_earlier_release(h):
+def test_one_text_for_several_sites_is_split(h):
     with service_on(h, "web1", "alarm", says(h, f"quota: {SHOP} is full; {QUIET[1]} is nearly full; x{SHOP} is gone")):
         rows = wait_for("the alarm", lambda: [row for row in h.json("site list --problems")["problems"] if row["kind"] == "quota"])
         assert [(row["site"], row["text"]) for row in rows] == [(SHOP, f"{SHOP} is full"), (QUIET[1], f"{QUIET[1]} is nearly full")]

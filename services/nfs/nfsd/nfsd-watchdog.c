@@ -216,7 +216,6 @@ int nfsd_watchdog_worker(int argc, char **argv)
 	watchdog.sysrq = kernel_watch_open();
 	if (watchdog.sysrq < 0)
 		return 1;
-	/* An older service file allows neither this nor the record. Hangs still cause a reset. */
 	watchdog.kmsg = open(KMSG, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (watchdog.kmsg < 0)
 		log_warn("open " KMSG ", to find the site that causes a fault");

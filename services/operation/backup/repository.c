@@ -1,42 +1,12 @@
 #include "services/operation/backup/repository.h"
 
-#include <fcntl.h>
 #include <jansson.h>
-#include <limits.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/operation/backup/record.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
-
-#define ANNOUNCEMENT BACKUP_FOLDER "/format-7-%s"
-
-void repository_announce(const struct cluster *cluster, const struct cluster_node *self)
-{
-	char path[PATH_MAX];
-
-	if (!backup_settings(cluster)->repository)
-		return;
-	snprintf(path, sizeof(path), ANNOUNCEMENT, self->name);
-	mkdir(BACKUP_FOLDER, 0700);
-	const int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0)
-		log_warn("create %s", path);
-	else
-		close(fd);
-}
-
-/* After a takeover it would restore an old backup as the latest. NULL: there is none. */
-static const char *older_node(const struct cluster *cluster)
-{
-	for (size_t i = 0; i < cluster->node_count; i++)
-		if (strcmp(cluster->node[i].role, "data") == 0 &&
-		    !task_exists(task_text(ANNOUNCEMENT, cluster->node[i].name)))
-			return cluster->node[i].name;
-	return NULL;
-}
 
 /* A REST server's status from 400 to 409. */
 static bool is_refused(const struct restic *restic)
@@ -75,11 +45,6 @@ const char *repository_choose(const struct cluster *cluster, const char *site)
 {
 	if (record_has_repository(cluster, site))
 		return site;
-	const char *older = older_node(cluster);
-	if (older) {
-		log_info("saved in the main repository until %s runs this release", older);
-		return NULL;
-	}
 	if (!create(cluster, site)) {
 		log_info("saved in the main repository: the server refuses another one");
 		return NULL;

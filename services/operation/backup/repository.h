@@ -13,10 +13,7 @@
 
 #include "services/operation/backup/restic.h"
 
-/* For the service: notes on the disk that this node knows the sites' repositories. */
-void repository_announce(const struct cluster *cluster, const struct cluster_node *self);
-
-/* The rest is for a task (task.h). Whether that result means that there is no such repository. */
+/* All is for a task (task.h). Whether that result means that there is no such repository. */
 bool repository_is_missing(const struct restic *restic, int code);
 /* Creates the site's repository before its first use. Returns `site` for a struct restic. */
 const char *repository_choose(const struct cluster *cluster, const char *site);

@@ -185,7 +185,6 @@ static void reload(struct server *s)
 	if (!old || !new || strcmp(old, new) != 0)
 		schedule_stop(&s->schedule);
 	s->schedule.is_loaded = false;
-	repository_announce(s->context.cluster, s->context.self);
 }
 
 int backup_worker(int argc, char **argv)
@@ -201,7 +200,6 @@ int backup_worker(int argc, char **argv)
 	close(3); /* the socket again, as in sd_listen_fds(3) */
 	stand_by(&s);
 	worker_ready();
-	repository_announce(s.context.cluster, s.context.self);
 	for (;;) {
 		struct pollfd wait[2 + COMMANDS_MAX] = {
 			{signals, POLLIN, 0},

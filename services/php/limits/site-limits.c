@@ -2,9 +2,7 @@
  * Raises an alarm that names each site at one of its limits on this node. Sets the limits that
  * cgroups lack (meters.h). Kills the largest service of a site that is stuck at its memory limit.
  *
- *   supervisor worker site-limits [meters]
- *
- * Users' copies of the older service file lack the word. Their sandbox allows no meters.
+ *   supervisor worker site-limits meters
  *
  * A site's services share a slice (src/process/cgroup.h) that has the site's name. This file reads
  * the slices' counters; usage.h decides what they mean.
@@ -46,7 +44,7 @@
 #define FULL_WITH_LESS	   10 /* a tenth is free */
 
 struct node {
-	struct worker_context context; /* empty without meters */
+	struct worker_context context;
 	struct meters meters;
 	DIR *tree;	 /* the cgroup of all services */
 	int new_cgroups; /* inotify(7) of it */
@@ -175,8 +173,7 @@ static unsigned processors(void)
 /* All zero for a slice that is not a site's. */
 static struct meter_limits limit_slice(const struct node *node, const char *name, uint64_t cgroup)
 {
-	const struct cluster *cluster = node->context.cluster;
-	const struct cluster_share *site = cluster ? cluster_find_share(cluster, name) : NULL;
+	const struct cluster_share *site = cluster_find_share(node->context.cluster, name);
 	struct meter_limits limits = {0};
 	struct sysinfo machine = {0};
 
@@ -387,15 +384,12 @@ int site_limits_worker(int argc, char **argv)
 	struct sites *before = &readings[0], *now = &readings[1];
 	struct node node = {.meters = {-1, -1, -1}, .reload_signal = worker_reload_signal()};
 
-	if (argc > 2 || (argc == 2 && strcmp(argv[1], "meters") != 0)) {
-		log_warnx("usage: site-limits [meters]");
+	if (argc != 2 || strcmp(argv[1], "meters") != 0) {
+		log_warnx("usage: site-limits meters");
 		return 2;
 	}
-	if (argc == 1)
-		log_warnx("its service file is of an older release: compare it with the built-in "
-			  "one");
 	open_tree(&node);
-	const bool complete = argc == 2 && start_meters(&node);
+	const bool complete = start_meters(&node);
 	read_sites(&node, NULL, before);
 	worker_ready();
 	for (;; wait_for_next_reading(&node, before)) {

@@ -12,11 +12,10 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/site/serving.h"
-#include "src/site/staging.h"
 
 #define TAKE_MS	    30000 /* for the other node: to begin, and to end once it serves no more */
 #define LOOK_MS	    100
-#define HANDED_OVER "/handed-over" /* behind the numbers of replaced@NODE */
+#define HANDED_OVER "/handed-over" /* ends replaced@NODE; a node of 1.12.0 expects it */
 
 enum { ADDING, REPLACING, GIVEN, REPLACED, UNPACKING };
 
@@ -37,9 +36,8 @@ const char *complete_unpacking(const char *node, char name[COMPLETE_NAME_BYTES])
 
 /* --- by the other data node */
 
-/* Whether `server` has done it, and what came of that. An earlier release leaves files staged. */
-static bool read_replaced(int filling_fd, const char *server, struct tree_merge *merge,
-			  bool *staged)
+/* Whether `server` has done it, and what came of that. */
+static bool read_replaced(int filling_fd, const char *server, struct tree_merge *merge)
 {
 	char name[COMPLETE_NAME_BYTES], text[100];
 	ssize_t n = readlinkat(filling_fd, step_of(REPLACED, server, name), text, sizeof(text) - 1);
@@ -48,26 +46,21 @@ static bool read_replaced(int filling_fd, const char *server, struct tree_merge 
 		return false;
 	text[n] = '\0';
 	sscanf(text, "%lu/%lu/%lu", &merge->kept, &merge->replaced, &merge->clashes);
-	*staged = strstr(text, HANDED_OVER) == NULL;
 	unlinkat(filling_fd, name, 0);
 	return true;
 }
 
-/*
- * 0: done. 1: the server has not begun, and nobody will but the caller, for whom it is `mine` now:
- * a server of an earlier release does not look, and promises its clients nothing.
- */
-static int give(int filling_fd, int share_fd, const char *address, const char *name,
+/* 0: done. 1: the server has not begun in time, and the files are `mine` now. */
+static int give(int filling_fd, const char *address, const char *name,
 		const char *mine, const char *server, struct tree_merge *merge)
 {
 	char given[COMPLETE_NAME_BYTES];
 	uint64_t end_ms = loop_now_ms() + TAKE_MS;
-	bool staged;
 
 	unlinkat(filling_fd, step_of(REPLACED, server, given), 0);
 	if (renameat(filling_fd, name, filling_fd, step_of(GIVEN, server, given)) < 0)
 		return -1;
-	while (!read_replaced(filling_fd, server, merge, &staged)) {
+	while (!read_replaced(filling_fd, server, merge)) {
 		poll(NULL, 0, LOOK_MS);
 		if (loop_now_ms() < end_ms)
 			continue;
@@ -78,7 +71,7 @@ static int give(int filling_fd, int share_fd, const char *address, const char *n
 			return -1;
 		}
 	}
-	return staged ? staging_hand_over_all(share_fd) : 0;
+	return 0;
 }
 
 static int take(int filling_fd, int share_fd, const char *share_name, const char *node)
@@ -126,7 +119,7 @@ int complete_move_in(int filling_fd, int share_fd, const char *name,
 	step_of(merge->replace ? REPLACING : ADDING, self, mine);
 	if (merge->replace && context->peer && !serving_is(address, NULL)) {
 		int result =
-			give(filling_fd, share_fd, address, name, mine, context->peer->name, merge);
+			give(filling_fd, address, name, mine, context->peer->name, merge);
 		if (result <= 0)
 			return result;
 	} else if (renameat(filling_fd, name, filling_fd, mine) < 0) {

@@ -50,8 +50,8 @@ static enum store_result send_to(struct in_addr node, const struct head *head, c
 	const struct timeval patience = {.tv_sec = PATIENCE_S};
 	char response = 0;
 
-	if (fd < 0) /* EPERM: an operator's copy of an earlier access-logs.service */
-		return errno == ECONNREFUSED || errno == EPERM ? STORE_ABSENT : STORE_ELSEWHERE;
+	if (fd < 0)
+		return errno == ECONNREFUSED ? STORE_ABSENT : STORE_ELSEWHERE;
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
 	if (socket_send_all(fd, head, sizeof(*head)) &&

@@ -1,7 +1,7 @@
 /*
  * lighttpd writes a site's log in memory: a web node has no disk, mounts the sites read-only, and
  * must not wait for a file server with each line. This shows the lines in our own log, and passes
- * them on to a data node (access-log-store.h). If that is of an earlier release, a PHP worker of the
+ * them on to a data node (access-log-store.h). If none has that service, a PHP worker of the
  * site adds them to the owner's copy (image/root/php/usr/share/supervisor/access-log.php).
  *
  * What was passed on is taken out of the file as a hole, so that lighttpd can go on writing behind
@@ -144,10 +144,8 @@ static bool pass_on(const struct access_log *log, const struct portion *portion)
 {
 	const enum store_result result = access_log_store(log->store, log->stores, log->site,
 							  portion->lines, portion->bytes);
-	/* A data node of 1.11.0 takes no lines of a site that never rests. Its PHP always runs. */
-	const bool needs_php =
-		result == STORE_ABSENT || (result == STORE_ELSEWHERE && !log->can_rest);
-	const bool taken = needs_php ? pass_to_php(log, portion) : result == STORE_DONE;
+	const bool taken =
+		result == STORE_ABSENT ? pass_to_php(log, portion) : result == STORE_DONE;
 
 	if (taken)
 		forget(log, portion->end);

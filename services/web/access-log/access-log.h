@@ -12,7 +12,6 @@
 
 struct access_log {
 	const char *path, *site, *root, *script;
-	bool can_rest;
 	struct in_addr store[ADDRESSES_MAX]; /* the data nodes */
 	size_t stores;
 	int fd;

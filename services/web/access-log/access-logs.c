@@ -159,7 +159,6 @@ static bool update_site(const struct logs *all, struct access_log *log)
 		return false;
 	log->port = site->port;
 	log->first = site->port;
-	log->can_rest = site_can_rest(site);
 	log->stores = 0;
 	for (size_t i = 0; i < cluster->node_count && log->stores < ADDRESSES_MAX; i++)
 		if (strcmp(cluster->node[i].role, "data") == 0)

@@ -212,8 +212,7 @@ static size_t try_as_owner(const struct database *site, struct load_file *const 
 		give_back(&scratch);
 	else
 		log_warnx("found no scratch database after " SCRATCH_WAIT_S
-			  " s: another load of the site runs, or the data node has a release "
-			  "before 1.11.0");
+			  " s: another load of the site runs");
 	client_close(&holder);
 	return loaded;
 }
