@@ -66,19 +66,18 @@ class Inquiry:
     def services(self, node: Node) -> dict[str, Row]:
         return {service["name"]: service for service in self.responses[node.name]["status"]["services"]}
 
-    def part(self, name: str, nodes: Sequence[Node], *commands: Sequence[str]) -> list[Row] | None:
-        """The first response that fits. A later command is for an older release."""
+    def part(self, name: str, nodes: Sequence[Node], words: Sequence[str]) -> list[Row] | None:
+        """The first response that fits."""
         reason = "no data node can read the sites' files"
-        for words in commands:
-            for node in nodes:
-                try:
-                    rows = self.transport.query(node, *words)
-                    if health.fits(rows, [PARTS[name]]):
-                        return list(rows)
-                    reason = f"this client does not understand {node.name}"
-                except ClientError as error:
-                    if 'found no key "backup"' in (reason := str(error).splitlines()[0]):
-                        return None
+        for node in nodes:
+            try:
+                rows = self.transport.query(node, *words)
+                if health.fits(rows, [PARTS[name]]):
+                    return list(rows)
+                reason = f"this client does not understand {node.name}"
+            except ClientError as error:
+                if 'found no key "backup"' in (reason := str(error).splitlines()[0]):
+                    return None
         self.missing.append(f"{name}: {reason}")
         return None
 
@@ -109,11 +108,10 @@ def stored_parts(inquiry: Inquiry, site: str) -> Row:
     """A data node that has not listed the sites may not write, and its filesystem blocks."""
     nodes = [node for node in inquiry.nodes("data") if "site list" in inquiry.responses[node.name]]
     active = [node for node in nodes if inquiry.services(node).get("backup", {}).get("why", "").startswith("active")]
-    commands = {"certificate": [["certificate", "show", site], ["certificate"]], "mail": [["mail", "list", site]],
-                "backup": [["backup", "list"]], "tasks": [["tasks", site]]}
+    commands = {"certificate": ["certificate", "show", site], "mail": ["mail", "list", site], "backup": ["backup", "list"], "tasks": ["tasks", site]}
     if any("(key backup)" in lack for lack in inquiry.health["lacks"]):
         del commands["backup"]
-    futures = for_each(list(commands), lambda name: inquiry.part(name, active or nodes if name == "backup" else nodes, *commands[name]))
+    futures = for_each(list(commands), lambda name: inquiry.part(name, active or nodes if name == "backup" else nodes, commands[name]))
     rows = {name: future.result() for future, name in futures.items()}
     return {**{name: next((row for row in rows.get(name) or () if row["site"] == site), None) for name in ("certificate", "mail", "backup")},
             "tasks": rows["tasks"]}

@@ -11,7 +11,7 @@ from connection.clusters import ClientError, Node, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say, warn_of_hosts
 from connection.transport import Transport, Unreachable
-from installation import cards, cluster_file, images, machines_file, vm_plan, waiting
+from installation import cluster_file, images, machines_file, vm_plan, waiting
 from installation.hosts import Hosts
 from installation.install import INSTALLER_ROLE, JOURNAL, Installation, with_trial_keys
 from installation.machine import DATA_MIB, MIB, Machine, disk_name

@@ -75,10 +75,10 @@ def await_trial(transport: Transport, node: Node, slot: str, old_boot: str, tria
         if facts["running"] != slot:
             return False
         why = f"With the new image, its last report was:\n{transport.capture(node, ['why']).stdout.strip()}"
+        waiting.require_ready(transport, observer, [node.name])
         services = waiting.ask(transport, node, "status")["services"]
         if not back and (stale := stale_override(services)):
             raise ClientError(f"{node.name} will return to its old image: {stale}")
-        waiting.require_ready(transport, observer, [node.name])
         if failed := [row["name"] for row in services if row["state"] in ("failed", "backoff")]:
             raise ClientError(f"{node.name}: {failed[0]} has failed")
         return True

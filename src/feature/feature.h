@@ -10,10 +10,10 @@
 struct cluster;
 struct cluster_node;
 struct config_report;
-struct key;	      /* src/syntax/keys.h */
-struct parser;	      /* src/clusterfile/sections.h */
-struct variable;      /* src/clusterfile/variables.h */
-struct verb;	      /* src/cli/verbs.h */
+struct key;	 /* src/syntax/keys.h */
+struct parser;	 /* src/clusterfile/sections.h */
+struct variable; /* src/clusterfile/variables.h */
+struct verb;	 /* src/cli/verbs.h */
 
 /* Where a feature can have keys. */
 enum key_scope {

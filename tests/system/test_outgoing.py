@@ -16,7 +16,7 @@ import time
 import pytest
 
 from front import sites as plain_sites
-from supervised import BINARY, SANITIZED, Supervised, shipped_service, source_of, wait_for
+from supervised import BINARY, SANITIZED, Supervised, shipped_service, wait_for
 from test_create import EXAMPLE, client, planned  # noqa: F401
 from test_firewall import pytestmark  # noqa: F401
 from test_https import Inside

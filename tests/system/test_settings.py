@@ -13,7 +13,7 @@ import time
 import pytest
 
 from lease_cluster import LeaseCluster
-from supervised import SANITIZED, TOP, wait_for
+from supervised import SANITIZED, TOP, based_on, wait_for
 
 pytestmark = [
     pytest.mark.timed("real leases"),
@@ -207,6 +207,34 @@ def test_a_change_of_a_template_alone_is_applied(sites):
         (folder / "cluster.conf").write_text(sites.cluster_file())
         (folder / "services/own/own.conf.in").write_text(text)
         assert "services/own/own.conf.in" in sites.apply(str(folder), "--force").stdout
+
+
+def test_a_stale_override_is_refused_and_a_stored_one_runs_with_an_alarm(sites):
+    def alarmed():
+        return {name for name, node in sites.nodes.items() if "scrub.service: stale override" in node.ctl("why").stdout}
+
+    folder = sites.directory / "whole"
+    for name in ("php1", "data1"):
+        shutil.copytree(os.path.join(sites.nodes[name].supervised.config, "services"), folder / "services", dirs_exist_ok=True)
+    (folder / "cluster.conf").write_text(sites.cluster_file())
+    override = folder / "services/scrub.service"
+    override.write_text("start = /bin/true\n")
+    assert "services/scrub.service: stale override" in sites.apply(str(folder), code=1).stderr and not alarmed()
+    sites.apply(str(folder), "--force")
+    wait_for("the alarms", lambda: alarmed() == set(NODES))
+
+    sites.shares["b.example"] = 1002
+    assert "stale override" in sites.apply(sites.write()).stderr
+    assert sites.nodes["php1"].ctl("restart", "settings").returncode == 0
+    sites.wait_sites("a.example", "b.example")
+    wait_for("the alarm after a start", lambda: alarmed() == set(NODES))
+    services = json.loads(sites.nodes["php1"].ctl("status", "--json").stdout)["services"]
+    assert [alarm["kind"] for service in services for alarm in service["alarms"]] == ["override"]
+
+    override.write_text("start = /bin/true\n" + based_on("services/scrub.service"))
+    (folder / "cluster.conf").write_text(sites.cluster_file())
+    sites.apply(str(folder), "--force")
+    wait_for("their end", lambda: not alarmed())
 
 
 def test_going_back_does_not_claim_to_remove_applied_services(sites):

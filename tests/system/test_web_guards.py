@@ -5,7 +5,6 @@ A link once gave away a neighbour's files and TLS key, and /%E4 behind any path 
 
 import contextlib
 import os
-import pathlib
 import random
 import socket
 import struct

@@ -208,7 +208,9 @@ static void resolve(struct parser *parser)
 						  "found an endpoint or a card with IPv6, expected "
 						  "network = wireguard too");
 		if (settings->operator_from.count || settings->sites_may_reach.count ||
-		    (settings->closes_private && key_line(section_keys(SECTION_TOP), parser->key_line[SECTION_TOP], "private-networks")))
+		    (settings->closes_private &&
+		     key_line(section_keys(SECTION_TOP), parser->key_line[SECTION_TOP],
+			      "private-networks")))
 			config_report_add(
 				parser->report, parser->file, 0,
 				"found operator-from, sites-may-reach or private-networks, "

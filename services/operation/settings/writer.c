@@ -150,7 +150,7 @@ static int check_override(void *owner, const struct tar_file *file)
 {
 	struct stale *stale = owner;
 	const size_t before = stale->report.seen;
-	const auto old = bundle_find(stale->present, file->name);
+	auto const old = bundle_find(stale->present, file->name);
 
 	if (file->data)
 		override_check(&stale->report, file->name, file->name, file->data, file->bytes);

@@ -51,8 +51,8 @@ static bool read_replaced(int filling_fd, const char *server, struct tree_merge 
 }
 
 /* 0: done. 1: the server has not begun in time, and the files are `mine` now. */
-static int give(int filling_fd, const char *address, const char *name,
-		const char *mine, const char *server, struct tree_merge *merge)
+static int give(int filling_fd, const char *address, const char *name, const char *mine,
+		const char *server, struct tree_merge *merge)
 {
 	char given[COMPLETE_NAME_BYTES];
 	uint64_t end_ms = loop_now_ms() + TAKE_MS;
@@ -118,8 +118,7 @@ int complete_move_in(int filling_fd, int share_fd, const char *name,
 
 	step_of(merge->replace ? REPLACING : ADDING, self, mine);
 	if (merge->replace && context->peer && !serving_is(address, NULL)) {
-		int result =
-			give(filling_fd, address, name, mine, context->peer->name, merge);
+		int result = give(filling_fd, address, name, mine, context->peer->name, merge);
 		if (result <= 0)
 			return result;
 	} else if (renameat(filling_fd, name, filling_fd, mine) < 0) {
