@@ -9,6 +9,7 @@ import json
 import os
 import re
 import signal
+import sys
 import threading
 import time
 
@@ -17,6 +18,9 @@ import pytest
 from nodes import NODES, TOP, USERS, CommandFailed, agent, at_once, of_role, wait_for
 from test_5_storage import count_on, is_alone, make_trouble, visits, whole_again
 
+sys.path.append(os.path.join(TOP, "tests/system"))
+from supervised import based_on  # noqa: E402
+
 LIMIT_S = 15  # of data1's watchdog, until the last test resets that node
 RESET_TRACE = "sysrq: Show Blocked State"
 PARALLEL_MIB = 12  # each is one request: more than a server has threads
@@ -24,7 +28,7 @@ PARALLEL_MIB = 12  # each is one request: more than a server has threads
 
 def shipped(path):
     with open(os.path.join(TOP, path), encoding="utf-8") as file:
-        return file.read()
+        return file.read() + based_on(path)
 
 
 def files_of(cluster, node):

@@ -267,3 +267,10 @@ int bundle_read(struct bundle *bundle, const char *path)
 	return S_ISDIR(st.st_mode) ? read_directory(bundle, path)
 				   : add_file(bundle, path, CLUSTER_FILE);
 }
+
+bool bundle_has(const struct bundle *bundle, const struct tar_file *file)
+{
+	auto const own = bundle_find(bundle, file->name);
+
+	return own.text && own.size == file->bytes && memcmp(own.text, file->data, own.size) == 0;
+}

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "services/operation/settings/channel.h"
+#include "src/base/tar.h"
 #include "src/syntax/difference.h"
 
 struct bundle {
@@ -28,5 +29,7 @@ int bundle_add_cluster_file(struct bundle *bundle, const char *text);
 int bundle_add_all(struct bundle *bundle, const char *archive, size_t bytes);
 /* Another archive's files, which are to be there as well: its services and profiles. -1: said. */
 int bundle_add_folders(struct bundle *bundle, const char *archive, size_t bytes);
+/* Whether it has this file, byte for byte. */
+bool bundle_has(const struct bundle *bundle, const struct tar_file *file);
 
 #endif

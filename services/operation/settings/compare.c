@@ -61,12 +61,27 @@ static int compare_lost(void *owner, const struct tar_file *file)
 	return 0;
 }
 
+/* A comment can make an override current. */
+static int compare_comments(void *owner, const struct tar_file *file)
+{
+	struct comparing *comparing = owner;
+
+	if (!file->data || !strchr(file->name, '/') || bundle_has(comparing->old, file))
+		return 0;
+	if (comparing->to)
+		fprintf(comparing->to, "%s\n+ (comments or layout)\n", file->name);
+	comparing->count++;
+	return 0;
+}
+
 size_t compare_bundles(FILE *to, const struct bundle *old, const struct bundle *new)
 {
 	struct comparing comparing = {.to = to, .old = old, .new = new};
 
 	tar_each(new->archive, new->used, compare_file, &comparing);
 	tar_each(old->archive, old->used, compare_lost, &comparing);
+	if (comparing.count == 0)
+		tar_each(new->archive, new->used, compare_comments, &comparing);
 	return comparing.count;
 }
 

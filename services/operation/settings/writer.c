@@ -150,13 +150,10 @@ static int check_override(void *owner, const struct tar_file *file)
 {
 	struct stale *stale = owner;
 	const size_t before = stale->report.seen;
-	auto const old = bundle_find(stale->present, file->name);
 
 	if (file->data)
 		override_check(&stale->report, file->name, file->name, file->data, file->bytes);
-	if (stale->report.seen > before)
-		stale->is_new |= !old.text || old.size != file->bytes ||
-				 memcmp(old.text, file->data, old.size) != 0;
+	stale->is_new |= stale->report.seen > before && !bundle_has(stale->present, file);
 	return 0;
 }
 
