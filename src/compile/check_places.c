@@ -3,13 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/affix.h"
 #include "src/compile/check.h"
-
-static bool ends_with(const char *text, const char *suffix)
-{
-	size_t length = strlen(text), wanted = strlen(suffix);
-	return length > wanted && strcmp(text + length - wanted, suffix) == 0;
-}
 
 /* Where a file of that name is looked for; NULL: it is nobody's business. */
 static const char *home(const char *name)

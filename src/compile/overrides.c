@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/affix.h"
 #include "src/base/embedded.h"
 #include "src/syntax/file.h"
 
@@ -14,14 +15,14 @@
 /* A service file counts in any folder, and a template only in that of its feature. */
 static const struct embedded_file *replaced_by(const char *name)
 {
-	const char *file = strrchr(name, '/'), *ending = strrchr(name, '.');
+	const char *file = strrchr(name, '/');
 
-	if (!file || !ending || strncmp(name, "services/", strlen("services/")) != 0)
+	if (!starts_with(name, "services/"))
 		return nullptr;
 	for (size_t i = 0; i < embedded_file_count; i++) {
 		const char *own = embedded_files[i].name;
-		if (strcmp(ending, ".service") == 0 ? strcmp(strrchr(own, '/'), file) == 0
-						    : strcmp(own, name) == 0)
+		if (ends_with(name, ".service") ? strcmp(strrchr(own, '/'), file) == 0
+						: strcmp(own, name) == 0)
 			return &embedded_files[i];
 	}
 	return nullptr;

@@ -7,15 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/affix.h"
 #include "src/base/embedded.h"
 #include "src/compile/load.h"
 #include "src/syntax/file.h"
-
-static bool ends_with(const char *text, const char *suffix)
-{
-	size_t length = strlen(text), wanted = strlen(suffix);
-	return length > wanted && strcmp(text + length - wanted, suffix) == 0;
-}
 
 struct source_file *source_file_by_name(const struct source_files *files, const char *name,
 					size_t length)

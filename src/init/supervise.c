@@ -1,3 +1,4 @@
+#include "src/base/deadline.h"
 #include "src/init/cluster_copy.h"
 #include "src/init/supervise.h"
 
@@ -411,12 +412,6 @@ static void reap(struct supervisor *sv)
 			break;
 		}
 	}
-}
-
-/* Of two times the first; 0: none. */
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return !a || (b && b < a) ? b : a;
 }
 
 static void end_head_start(struct supervisor *sv)

@@ -1,5 +1,7 @@
 #include "src/service/health.h"
 
+#include "src/base/deadline.h"
+
 struct step {
 	struct health *health;
 	const struct health_policy *policy;
@@ -151,11 +153,6 @@ static enum health_event meaning(const struct health *health, uint64_t now_ms)
 	if (health->check_ms && now_ms >= health->check_ms)
 		return HEALTH_CHECK_DUE;
 	return HEALTH_TIMER;
-}
-
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
-{
-	return a_ms && (b_ms == 0 || a_ms < b_ms) ? a_ms : b_ms;
 }
 
 unsigned health_step(struct health *health, const struct health_policy *policy,

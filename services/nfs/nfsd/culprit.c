@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/affix.h"
+
 enum {
 	TRACED = 1, /* it has a call trace */
 	WAITS = 2,  /* for another task, node or device */
@@ -64,11 +66,6 @@ static const struct {
 	{" submit_bio", WAITS | LENT},
 	{" __ocfs2_abort", LENT}, /* the journal has failed, in whichever task came next */
 };
-
-static bool starts_with(const char *text, const char *start)
-{
-	return strncmp(text, start, strlen(start)) == 0;
-}
 
 bool culprit_is_nfsd(const char *name, uint32_t *export)
 {

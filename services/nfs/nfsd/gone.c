@@ -9,12 +9,12 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/clusterfile/ports.h"
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 
 #define INFO_BYTES 4096
-#define PORT	   2049 /* any: a kernel that lives refuses what nobody listens for */
 #define KNOCK_MS   1500 /* the first try may get lost, the second comes after a second */
 
 /* What stands behind `key` at the beginning of a line. */
@@ -65,8 +65,9 @@ static bool give_up(const char *control, const char *name, const struct cluster_
 {
 	const long knock_s = KNOCK_MS / 1000; /* it is silent meanwhile, or answers */
 
+	/* Any port would do: a kernel that lives refuses what nobody listens for. */
 	if (silent_s + knock_s < GONE_SILENT_S ||
-	    !knock_is_in_vain(node->address.address, PORT, KNOCK_MS) ||
+	    !knock_is_in_vain(node->address.address, NFS_PORT, KNOCK_MS) ||
 	    kernel_file_writef("expire\n", "%s/clients/%s/ctl", control, name) < 0)
 		return false;
 	log_info("%s is dead, and was silent for %ld s: its locks are free", node->name, silent_s);

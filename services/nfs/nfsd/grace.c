@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NFS_PORT	      2049
+#include "src/clusterfile/ports.h"
+
 #define TCP_STATE_ESTABLISHED 1 /* include/net/tcp_states.h */
 
 const struct cluster_node *grace_node(const struct grace *grace, const uint8_t *name, size_t length)

@@ -42,16 +42,17 @@
 #include "services/nfs/nfsd/shares.h"
 #include "services/nfs/nfsd/sizes.h"
 #include "services/sites/share-files/sweep.h"
+#include "src/base/deadline.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/clusterfile/ports.h"
 #include "src/kernel/kernel_file.h"
 #include "src/site/serving.h"
 #include "src/worker/worker.h"
 
 #define CONTROL	       "/proc/fs/nfsd"
 #define PIPE_DIRECTORY "/run/rpc_pipefs"
-#define PORT	       2049
 #define BACKLOG	       64
 #define BLOCK_BYTES    "1048576"
 #define MEMORY_TRIES   5
@@ -159,7 +160,7 @@ static int enter_namespaces(const char *name)
 static int give_socket(struct in_addr address)
 {
 	struct sockaddr_in local = {
-		.sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr = address};
+		.sin_family = AF_INET, .sin_port = htons(NFS_PORT), .sin_addr = address};
 	const struct linger at_once = {.l_onoff = 1, .l_linger = 0};
 	int one = 1, result = -1;
 	char number[16];
@@ -172,7 +173,7 @@ static int give_socket(struct in_addr address)
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) < 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once)) < 0 ||
 	    bind(fd, (struct sockaddr *)&local, sizeof(local)) < 0 || listen(fd, BACKLOG) < 0) {
-		log_warn("listen on %s port %d", inet_ntoa(address), PORT);
+		log_warn("listen on %s port %d", inet_ntoa(address), NFS_PORT);
 	} else {
 		snprintf(number, sizeof(number), "%d\n", fd);
 		result = write_control("portlist", number);
@@ -255,10 +256,10 @@ static void finish(const struct server *server)
 	if (!netns_is_shown())
 		return;
 	finish_hear_acknowledgements();
-	const bool read = finish_reading(PORT, begin_ms + READ_MS);
+	const bool read = finish_reading(NFS_PORT, begin_ms + READ_MS);
 	const bool answered = write_control("threads", "1\n") == 0 &&
-			      finish_last(address, PORT, loop_now_ms() + ANSWER_MS) &&
-			      finish_arriving(PORT, loop_now_ms() + ANSWER_MS);
+			      finish_last(address, NFS_PORT, loop_now_ms() + ANSWER_MS) &&
+			      finish_arriving(NFS_PORT, loop_now_ms() + ANSWER_MS);
 	log_info("%s that was asked is answered, after %llu ms",
 		 read && answered ? "all" : "not all",
 		 (unsigned long long)(loop_now_ms() - begin_ms));
@@ -384,11 +385,6 @@ static int clear_up(struct server *server, int other_ms)
 	return other_ms < 0 || left_ms < other_ms ? left_ms : other_ms;
 }
 
-static int earlier(int a_ms, int b_ms)
-{
-	return a_ms < 0 || (b_ms >= 0 && b_ms < a_ms) ? b_ms : a_ms;
-}
-
 /* Another cluster file: other shares, other nodes. What it says of times and of the address itself
  * counts at the next start. False: it has no such address any more. */
 static bool take_changes(struct server *server)
@@ -468,8 +464,9 @@ static void serve(struct server *server)
 		}
 		if (ready == 0) {
 			looked = looked || shares_look(&server->shares);
-			quiet_ms = earlier(look_at_clients(server), shares_refuse(&server->shares));
-			quiet_ms = earlier(quiet_ms, looked ? -1 : MISSED_MS);
+			quiet_ms = earlier_timeout(look_at_clients(server),
+						   shares_refuse(&server->shares));
+			quiet_ms = earlier_timeout(quiet_ms, looked ? -1 : MISSED_MS);
 			continue;
 		}
 		const enum worker_order order = worker_order(server->signals);

@@ -23,6 +23,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/cli/client.h"
+#include "src/clusterfile/ports.h"
 #include "src/kernel/arp.h"
 #include "src/kernel/netlink.h"
 #include "src/kernel/tcp_abort.h"
@@ -33,7 +34,6 @@
 #define MARGIN_MS 200  /* of the lease's time, that must be left */
 #define EXTEND_MS 1000 /* to end, once nobody is heard any more */
 #define ANSWER_MS 1000 /* to do what it was asked before it was hidden */
-#define NFS_PORT  2049
 
 struct place {
 	struct netlink netlink;

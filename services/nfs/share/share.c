@@ -41,6 +41,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
+#include "src/clusterfile/ports.h"
 #include "src/kernel/knock.h"
 #include "src/worker/worker.h"
 

@@ -11,6 +11,7 @@
 
 #include "src/base/small_file.h"
 #include "src/base/socket.h"
+#include "src/clusterfile/ports.h"
 
 #define NFS	   100003
 #define ANSWER_S   2

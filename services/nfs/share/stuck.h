@@ -17,8 +17,6 @@
 #include <netinet/in.h>
 #include <stdint.h>
 
-#define NFS_PORT 2049
-
 struct stuck {
 	uint64_t sent;	   /* requests, by the kernel's count */
 	uint32_t quiet_ms; /* for so long it has not changed */

@@ -29,6 +29,7 @@
 #include "services/sites/share-files/seed.h"
 #include "services/sites/share-files/sweep.h"
 #include "services/sites/share-files/upload.h"
+#include "src/base/deadline.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
@@ -263,12 +264,6 @@ static void take_given(struct keeper *keeper)
 	keeper->look_ms = loop_now_ms() + MIN((loop_now_ms() - begun_ms) * LOOK_SHARE, LOOK_MAX_MS);
 }
 
-/* When poll() is to return at the latest, for the two that may be waited for. */
-static int earlier(int a_ms, int b_ms)
-{
-	return a_ms < 0 || (b_ms >= 0 && b_ms < a_ms) ? b_ms : a_ms;
-}
-
 static void serve(struct keeper *keeper, int signals)
 {
 	bool due = true;
@@ -284,7 +279,7 @@ static void serve(struct keeper *keeper, int signals)
 					{.fd = LISTENER, .events = POLLIN},
 					{.fd = keeper->pidfd, .events = POLLIN}};
 		const int seeds_ms = due && keeper->pidfd < 0 ? (int)(next_ms - now_ms) : -1;
-		if (poll(wait, 3, earlier(seeds_ms, keeper->node ? LOOK_MS : -1)) < 0 &&
+		if (poll(wait, 3, earlier_timeout(seeds_ms, keeper->node ? LOOK_MS : -1)) < 0 &&
 		    errno != EINTR) {
 			log_warn("poll");
 			return;

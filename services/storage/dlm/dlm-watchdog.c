@@ -15,6 +15,7 @@
 #include "services/storage/dlm/feature.h"
 #include "services/storage/dlm/kernel.h"
 #include "services/storage/dlm/recovery.h"
+#include "src/base/affix.h"
 #include "src/cli/view.h"
 #include "services/storage/drbd/proc.h"
 #include "services/storage/ocfs2/sysfs.h"
@@ -41,11 +42,6 @@ static void note_lockspace(const char *lockspace, bool member, void *owner)
 
 	sample->has_lockspace |= strlen(lockspace) == UUID_DIGITS;
 	sample->locks_stopped |= !member || !kernel_has_recovered(lockspace);
-}
-
-static bool starts_with(const char *text, const char *start)
-{
-	return strncmp(text, start, strlen(start)) == 0;
 }
 
 static void note_thread(void *owner, int pid, const char *status)
