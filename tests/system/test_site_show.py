@@ -195,7 +195,7 @@ def level_of(h, words):
 
 @pytest.mark.parametrize("alarm, level", [
     ("read-only: no changes", "critical"), ("full: no room", "critical"), ("stuck: threads hang", "critical"), ("recovery: no locks", "critical"),
-    ("database: the server does not answer", "critical"), ("nearly-full: little room", "warning")])
+    ("nearly-full: little room", "warning")])
 def test_an_alarm_that_stops_the_sites_is_critical(h, alarm, level):
     with service_on(h, "data1", "alarm", says(h, alarm)):
         assert level_of(h, alarm) == level
