@@ -7,6 +7,7 @@ import tarfile
 import time
 
 from commands import health, status
+from connection import document
 from connection.clusters import ClientError, Node
 from connection.transport import Transport, for_each
 
@@ -28,12 +29,13 @@ PLAIN_KEYS = """cluster voters operators gateway nameserver timeserver trusted-p
 
 
 def redact(cluster_file: str) -> str:
-    kept = []
-    for line in re.sub(r"\\\s*?\n", " ", cluster_file).split("\n"):
-        line = line.partition("#")[0].strip()
-        key = line.partition("=")[0].strip()
-        kept.append(line if key in PLAIN_KEYS or not line or line[0] == "[" else f"{key} = (omitted)")
-    return "\n".join(kept)
+    try:
+        sections = document.read(cluster_file).sections
+    except ClientError:  # its message quotes the file
+        return "(omitted: it has wrong lines)\n"
+    return "".join(f"\n[{section.kind} {section.name}]\n" * bool(section.kind)
+                   + "".join(f"{key.name} = {key.written if key.name in PLAIN_KEYS else '(omitted)'}\n" for key in section.keys)
+                   for section in sections)
 
 
 def collect(transport: Transport, node: Node) -> dict[str, str]:

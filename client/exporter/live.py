@@ -13,14 +13,13 @@ from typing import IO
 import importer.exported
 import importer.move
 import importer.tar
-from connection import clusters, routing
+from connection import clusters, document, routing
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import say
 from connection.transport import Transport, exit_code
 from importer.exported import Facts
 from importer.tar import BLOCK_BYTES, Entry
-from installation import cluster_file
 
 # What tar says of a site that writes meanwhile.
 CHANGED = re.compile(r"/usr/bin/tar: .*: (file changed as we read it|File removed before we read it|File shrank by \d+ bytes?; padding with zeros"
@@ -47,12 +46,11 @@ class Site:
             raise NoSite(f"{transport.cluster.name} has no site {word}; `site list` shows them")
         self.name, self.host, self.has_database = rows[0]["site"], rows[0]["host"], rows[0]["database"]
         self.disk_bytes = listed["disk_bytes"]
-        top, *parts = cluster_file.sections(summary["text"])
-        sections = [part for part in parts if cluster_file.site_of(part)]
-        self.summary, self.section = summary, sections[[site["site"] for site in summary["sites"]].index(self.name)]
-        self.keys = importer.exported.read_keys(self.section)
-        self.keys.setdefault("php-version", cluster_file.values(top, "php-version") or summary["php_versions"][:1])
-        if self.keys.get("suspended") in (["restoring"], ["empty"]):
+        self.summary, self.file = summary, document.read(summary["text"])
+        self.section = self.file.of_kind("site")[[site["site"] for site in summary["sites"]].index(self.name)]
+        self.keys = importer.exported.read_keys([self.section])
+        self.keys.setdefault("php-version", self.file.top.values("php-version") or summary["php_versions"][:1])
+        if self.section.word("suspended") in ("restoring", "empty"):
             raise ClientError(f"{self.host} waits for the end of a restore")
 
     def facts(self) -> tuple[Facts, bytes]:

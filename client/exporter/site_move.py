@@ -25,7 +25,7 @@ from typing import IO
 import importer.exported
 import importer.files
 import importer.section
-from connection import clusters, routing
+from connection import clusters, document, routing
 from connection.clusters import ClientError, Cluster, Node, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say
@@ -36,7 +36,6 @@ from importer.account import Account
 from importer.exported import OF_CLUSTER, databases_of
 from importer.move import run as ask
 from importer.section import Summary
-from installation import cluster_file
 
 PAUSE_S, EXTEND_S = 120, 30  # the source resumes the site if this client does not extend the pause
 FLUSH_S = 300
@@ -62,21 +61,13 @@ class Report:
     pause_seconds: float | None = None
 
 
-def words_of(site: Site, key: str) -> list[str]:
-    return " ".join(cluster_file.values(cluster_file.joined(site.section), key)).replace('"', "").split()
-
-
-def key_of(site: Site, key: str) -> str:
-    return "".join(words_of(site, key)[:1])
-
-
 def is_arriving(site: Site) -> bool:
-    return key_of(site, "moving").startswith("in")
+    return site.section.word("moving").startswith("in")
 
 
 def has_left(site: Site, other: Site) -> bool:
     """For the cluster of `other`. A site that moves back forwards until it has arrived."""
-    return key_of(site, "moved-to") == key_of(other, "moved-from") != "" and not is_arriving(site)
+    return site.section.word("moved-to") == other.section.word("moved-from") != "" and not is_arriving(site)
 
 
 def find(transport: Transport, word: str) -> Site | None:
@@ -129,15 +120,15 @@ class Move:
 
     def check_source(self) -> None:
         site = self.source
-        if is_arriving(site) or key_of(site, "moved-to"):
+        if is_arriving(site) or site.section.word("moved-to"):
             raise ClientError(f"{site.transport.cluster.name} has only a suspended copy: the site has left it, or has not arrived yet")
         require_verb(site.transport, site.transport.cluster.vms, "handover")
         for transport in (site.transport, self.target) if site.has_database else ():
             require_verb(transport, [node for node in transport.cluster.vms if node.role == "data"], "database", "checksum")
         for node in self.nodes("php"):
             site.transport.connect(node)
-        trial = cluster_file.without(site.section, ["moved-from"]) + f"moved-from = {self.token} 192.0.2.1\n"
-        clusters.summarize(site.summary["text"].replace(site.section, trial), site.transport.cluster.name)
+        trial = site.file.edit([*site.section.drop(["moved-from"]), site.section.add(f"moved-from = {self.token} 192.0.2.1\n")])
+        clusters.summarize(trial, site.transport.cluster.name)
 
     def check_target(self, summary: Summary) -> None:
         site, name = self.source, self.report.to
@@ -156,12 +147,12 @@ class Move:
         """A site that moves back takes the place of its old copy, which goes on forwarding meanwhile."""
         site, name = self.source, self.report.to
         if copy and is_arriving(copy):
-            if key_of(copy, "moved-from") != self.record.key:
+            if copy.section.word("moved-from") != self.record.key:
                 raise ClientError(f"another move is writing its copy in {name}. Repeat the command there, or remove and purge that copy")
             return
         if copy and not has_left(copy, site):
             raise ClientError(f"{name} has another site {site.host}")
-        if copy and (sources := words_of(copy, "moved-from")[1:]) and not {*sources} & {*web_addresses(site)}:
+        if copy and (sources := copy.section.words("moved-from")[1:]) and not {*sources} & {*web_addresses(site)}:
             raise ClientError(f"a third cluster may still forward its requests to {name}. When that has ended, run "
                               f"`supervisor -H {name} site set {site.host} moved-from=`")
         self.step(f"adding it to {name}")
@@ -177,12 +168,12 @@ class Move:
 
     def way_to(self, copy: Site) -> list[str]:
         via = self.command.value("--via")
-        return [via] if via else words_of(self.source, "moved-to")[1:] or web_addresses(copy)
+        return [via] if via else self.source.section.words("moved-to")[1:] or web_addresses(copy)
 
     def probe(self, copy: Site) -> None:
         """Each web node that is up must find the target, as its nginx will."""
         self.step("testing the forwarding")
-        words = ["handover", "probe", copy.name, f"key={key_of(copy, 'moved-from')}", str(PROBE_S), *self.way_to(copy)]
+        words = ["handover", "probe", copy.name, f"key={copy.section.word('moved-from')}", str(PROBE_S), *self.way_to(copy)]
         results = {}
         for future, node in for_each(self.nodes("web"), lambda node: self.source.transport.capture(node, words, PROBE_S + FLUSH_S)).items():
             with contextlib.suppress(Unreachable):
@@ -195,16 +186,11 @@ class Move:
                 raise ClientError(f"{name} cannot forward requests to {self.report.to} ({reasons}). Name another address with --via")
 
     def copy_keys(self) -> None:
-        lines = importer.section.lines_of(self.source.keys | {"suspended": ["yes"]}).removesuffix("\n")
-
-        def edited(section: str) -> str:
-            head, *rest = section.rstrip().split("\n")
-            kept = [line for line in rest if cluster_file.pair(line)[0] in OF_CLUSTER]
-            return "\n".join([head, *kept, lines, "", *(line for line in rest if line.startswith("#:")), ""])
-
         node = routing.choose(self.target, Command(["apply"]))
-        parts = cluster_file.sections(self.target.call(node, ["config"]))
-        text = "".join(edited(part) if importer.section.is_section_of(part, self.source.host) else part for part in parts)
+        file = document.read(self.target.call(node, ["config"]))
+        copy = file.require("site", self.source.host)
+        text = file.edit([*(key.replace("") for key in copy.keys if key.name not in OF_CLUSTER),
+                          copy.add(importer.section.lines_of(self.source.keys | {"suspended": ["yes"]}))])
         self.target.call(node, ["apply", "-", "--yes"], text.encode())
 
     def accept_losses(self, lines: list[str]) -> None:
@@ -221,7 +207,7 @@ class Move:
             importer.exported.put_certificate(self.target, site.name, certificate, facts.certificate)
         files = mirror.Mirror(site, Site(self.target, site.name), (facts.database, access), self.record.copied, self.save)
         self.step("copying the files")
-        for _ in range(0 if key_of(site, "moving") else PASSES):
+        for _ in range(0 if site.section.word("moving") else PASSES):
             if files.run_pass(is_live=True)[1] < FEW_PATHS:
                 break
         self.accept_losses(files.left_out)
@@ -283,15 +269,15 @@ class Move:
         site, now, copy = self.source, Site(self.source.transport, self.source.name), Site(self.target, self.source.name)
         if now.keys != site.keys | {"suspended": ["yes"]} or now.host != site.host or now.summary["nodes"] != site.summary["nodes"]:
             raise ClientError("its keys or the nodes have changed during the move: repeat the command")
-        if not is_arriving(copy) or key_of(copy, "moved-from") != self.record.key:
+        if not is_arriving(copy) or copy.section.word("moved-from") != self.record.key:
             raise ClientError(f"its copy in {self.report.to} was replaced during the move")
-        if (wanted := "in-suspended" if words_of(now, "moving")[2:] == ["0"] else "in") != key_of(copy, "moving"):
+        if (wanted := "in-suspended" if now.section.words("moving")[2:] == ["0"] else "in") != copy.section.word("moving"):
             ask(self.target, "site", "set", site.name, f"moving={wanted}", "--yes")
         return copy
 
     def hand_over(self, copy: Site) -> None:
         """Only the source's own success of `leave` allows the start, also when the command is repeated."""
-        key = f"key={key_of(copy, 'moved-from')}"  # the nodes log nothing that follows a =
+        key = f"key={copy.section.word('moved-from')}"  # the nodes log nothing that follows a =
         self.tell_source("leave", key, *self.way_to(copy))
         self.step(f"starting it on {self.report.to}")
         ask(self.target, "handover", "start", copy.name, key)
@@ -303,9 +289,9 @@ class Move:
         try:
             self.tell_source("cancel")
             now = Site(self.source.transport, self.source.name)
-            if key_of(now, "moved-to") and has_left(now, copy := Site(self.target, now.name)):
+            if now.section.word("moved-to") and has_left(now, copy := Site(self.target, now.name)):
                 self.hand_over(copy)
-            elif not key_of(now, "moving"):
+            elif not now.section.word("moving"):
                 self.report.state = "not-moved"
         except ClientError as error:
             self.step(str(error))
@@ -393,7 +379,7 @@ def move(source: Transport, target: Transport, command: Command, report: Report,
     try:
         site = Site(source, report.site)
     except NoSite:
-        if not (moved := find(target, report.site)) or not key_of(moved, "moved-from") or is_arriving(moved):
+        if not (moved := find(target, report.site)) or not moved.section.word("moved-from") or is_arriving(moved):
             raise
         report.state = "moved"
         return

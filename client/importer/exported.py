@@ -10,15 +10,14 @@ import importer.dump
 import importer.files
 import importer.move
 import importer.tar
-from connection import routing
+from connection import document, routing
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import say
 from connection.transport import Transport, printable
 from importer.account import SQL_NAME, Account, checked, host_name, size_of
-from importer.section import LATER, Keys, Summary
+from importer.section import LATER, Keys, Summary, lines_of
 from importer.tar import Entry
-from installation import cluster_file
 
 FORMAT = 1
 FACTS, SECTION, CERTIFICATE, MAIN_DUMP, FILES = "export.json", "site.conf", "certificate.pem", "database.sql", "files/"
@@ -35,16 +34,17 @@ CHECKSUM, CHECKSUMS_MAX = b"-- Checksum ", 100000  # a comment for each column o
 Access = dict[str, str]  # of `database access`; empty without a database
 
 
-def read_keys(section: str) -> Keys:
-    """A `#` in a cron line is no comment, so the values of repeated keys stay whole."""
+def read_keys(sections: Iterable[document.Section]) -> Keys:
     keys: Keys = {}
-    for line in cluster_file.joined(section).replace("\t", " ").split("\n"):
-        key, value = cluster_file.pair(line)
-        if key and not key.startswith("[") and key not in OF_CLUSTER:
-            if not re.fullmatch(r"[a-z0-9-]+", key) or "=" not in line or line.rstrip().endswith("\\"):
-                raise ClientError(f"{SECTION}: found {line[:100]!r}, expected KEY = VALUE")
-            keys.setdefault(key, []).append(line.partition("=")[2].strip() if key in REPEATED else value)
+    for key in (key for section in sections for key in section.keys if key.name not in OF_CLUSTER):
+        if key.value.endswith("\\"):  # it would take the next key as its continuation
+            raise ClientError(f"{SECTION}: found {key.text[:100]!r}, expected no backslash at the end of a value")
+        keys.setdefault(key.name, []).append(key.written.replace("\t", " "))
     return keys
+
+
+def words_of(keys: Keys, name: str) -> list[str]:
+    return document.top(lines_of({name: keys.get(name, [])})).words(name)
 
 
 def ask_access(transport: Transport, site: str) -> Access:
@@ -73,7 +73,7 @@ def adapted(entries: Iterable[Entry], homes: list[str], old: Access, new: Access
 
 
 def homes_of(site: str, keys: Keys) -> list[str]:
-    return [f"/srv/{site}", *(path.strip("\"'").rstrip("/") for path in keys.get("old-path", []))]
+    return [f"/srv/{site}", *(path.rstrip("/") for path in words_of(keys, "old-path"))]
 
 
 def load(transport: Transport, site: str, name: str, blocks: Iterable[bytes], trial: bool) -> list[str]:
@@ -95,7 +95,7 @@ def noting_checksums(blocks: Iterable[bytes], checksums: list[str]) -> Iterator[
 
 def put_certificate(transport: Transport, site: str, pem: bytes, kind: str) -> None:
     node = routing.choose(transport, Command(["certificate", "put"]))
-    is_interim = kind == "acme" and bool(cluster_file.values(transport.call(node, ["config"]), "acme"))
+    is_interim = kind == "acme" and bool(document.top(transport.call(node, ["config"])).values("acme"))
     transport.call(node, ["certificate", "put", site, *["--interim"] * is_interim], pem)
 
 
@@ -168,7 +168,7 @@ class Export:
                 account.leave(f"the file {entry.path!r}, which is no part of an export")
         for name in (name for name in (FACTS, SECTION) if name not in texts):
             raise ClientError(f"found no {name}, expected a whole archive of `site export`")
-        self.facts, self.keys = read_facts(texts[FACTS]), read_keys(texts[SECTION])
+        self.facts, self.keys = read_facts(texts[FACTS]), read_keys(document.read(texts[SECTION], SECTION).sections)
         for name in (name for name in databases_of(self.keys, self.facts.database) if name not in account.databases):
             raise ClientError(f"found no {dump_of(name)}, expected a dump of each database")
         account.name, account.home, account.roots = self.facts.host, f"/srv/{self.facts.site}", {self.facts.host: "/"}
@@ -208,11 +208,11 @@ class Export:
 
 
 def is_suspended(keys: Keys) -> bool:
-    return any(value.strip("\"'").lower() not in ("no", "off", "false", "0") for value in keys.get("suspended", []))
+    return any(word.lower() not in ("no", "off", "false", "0") for word in words_of(keys, "suspended"))
 
 
 def databases_of(keys: Keys, access: Access) -> list[str]:
-    return [*re.findall(r"[\w-]+", " ".join(keys.get("databases", []))), MAIN] if access else []
+    return [*words_of(keys, "databases"), MAIN] if access else []
 
 
 def dump_of(name: str) -> str:

@@ -22,7 +22,7 @@ from typing import IO, Protocol
 import importer.dump
 import importer.files
 import importer.section
-from connection import clusters, routing
+from connection import clusters, document, routing
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import say
@@ -30,7 +30,6 @@ from connection.transport import Transport, Unreachable
 from importer.account import Account
 from importer.section import LATER, Keys
 from importer.tar import Entry
-from installation import cluster_file
 
 LOAD_S, LOAD_BYTES_PER_S = 3600, 50000  # the server sets no time limit for a load, and a dump can sleep
 NOT_READY = 3  # of `site add`
@@ -135,8 +134,10 @@ class Move:
         node = routing.choose(self.transport, Command(["apply"]))
         text = self.transport.call(node, ["config"])
         changed = importer.section.changed(text, self.account.name, self.progress.keys, keys)
-        if is_last and (arrival := importer.section.arrival_of(text, self.account.name)):
-            changed = importer.section.changed(changed, self.account.name, {"arriving": [arrival]}, {"arriving": ["yes"] * (not self.job.goes_live)})
+        if is_last and importer.section.arrival_of(text, self.account.name):
+            file = document.read(changed)
+            site = file.require("site", self.account.name)
+            changed = file.edit([*site.drop(["arriving"]), site.add("arriving = yes\n" * (not self.job.goes_live))])
         if changed != text:
             self.transport.call(node, ["apply", "-", "--yes"], changed.encode())
         self.progress.keys = keys
@@ -218,7 +219,7 @@ class Move:
 
     def send_certificate(self) -> None:
         node = routing.choose(self.transport, Command(["certificate", "put"]))
-        has_authority = cluster_file.values(self.transport.call(node, ["config"]), "acme")
+        has_authority = document.top(self.transport.call(node, ["config"])).values("acme")
         self.transport.call(node, ["certificate", "put", self.job.site, *["--interim"] * bool(has_authority)], self.account.certificate)
 
     def put_certificate(self) -> None:

@@ -10,12 +10,12 @@ import urllib.parse
 
 import importer.move
 import importer.section
+from connection import document
 from connection.clusters import ClientError
 from connection.transport import Transport
 from importer.account import Account, one_line
 from importer.move import Job
 from importer.section import Summary
-from installation import cluster_file
 
 TRIES, PAUSE_S = 5, 3  # the site has just been opened
 ERRORS_MAX, LINKS_MAX, FOLDERS_MAX = 10, 20, 30
@@ -152,11 +152,11 @@ def php_errors(transport: Transport, job: Job) -> list[str]:
 
 
 def web_addresses(summary: Summary) -> str:
-    if any(cluster_file.values(summary["text"], key) for key in ("proxy-protocol-from", "trusted-proxy")):
+    file = document.read(summary["text"])
+    if file.values("proxy-protocol-from") or file.values("trusted-proxy"):
         return "your balancer"
-    sections = [part for part in cluster_file.sections(summary["text"]) if re.match(r"(?i)\s*\[\s*address", part)]
-    moving = [value.partition("/")[0] for part in sections if cluster_file.values(part, "role") == ["web"]
-              for key in ("address", "address6") for value in cluster_file.values(part, key)]
+    moving = [word.partition("/")[0] for section in file.of_kind("address") if section.word("role") == "web"
+              for key in ("address", "address6") for word in section.words(key)]
     return " and ".join(moving or [node.get("endpoint", node["address"]) for node in summary["nodes"] if node["role"] == "web"])
 
 

@@ -5,10 +5,9 @@ import re
 from typing import Any
 
 import importer.files
-from connection import clusters
+from connection import clusters, document
 from connection.clusters import ClientError
 from importer.account import SQL_NAME, Account, Roots, size_of
-from installation import cluster_file
 
 Keys = dict[str, list[str]]
 Summary = dict[str, Any]  # of clusters.summarize()
@@ -111,29 +110,29 @@ def find_site(summary: Summary, name: str) -> Summary | None:
     return next((site for site in summary["sites"] if site["host"] == name), None)
 
 
-def is_section_of(section: str, name: str) -> bool:
-    header = cluster_file.site_of(section)
-    return (header.lower().removesuffix(".") if header.isascii() else clusters.ascii_name(header)) == name
+def words_of(text: str, name: str, key: str) -> list[str]:
+    site = document.read(text).find("site", name)
+    return site.words(key) if site else []
 
 
 def zone_of(summary: Summary, name: str) -> str:
-    sections = [part for part in cluster_file.sections(summary["text"]) if is_section_of(part, name)]
-    return "".join(cluster_file.values("".join(sections), "time-zone")).strip("\"'")
+    return "".join(words_of(summary["text"], name, "time-zone"))
 
 
 def is_closed(summary: Summary, name: str) -> bool:
-    return any("/" in cluster_file.values(part, "closed") for part in cluster_file.sections(summary["text"]) if is_section_of(part, name))
+    site = document.read(summary["text"]).find("site", name)
+    return site is not None and "/" in site.values("closed")
 
 
 def arrival_of(text: str, name: str) -> str:
     """`importing`, `yes`, or "" for a live site."""
-    values = [value.lower() for part in cluster_file.sections(text) if is_section_of(part, name) for value in cluster_file.values(part, "arriving")]
-    return next((value for value in values if value in ("importing", "yes")), "")
+    return next((word for word in map(str.lower, words_of(text, name, "arriving")) if word in ("importing", "yes")), "")
 
 
 def with_site(summary: Summary, account: Account, keys: Keys) -> Summary:
     """As if the site had only these keys. A cron line or the like that the program refuses is removed from them."""
-    others = "".join(part for part in cluster_file.sections(summary["text"]) if not is_section_of(part, account.name))
+    file = document.read(summary["text"])
+    others = file.edit(site.remove() for site in file.of_kind("site") if site.name == account.name)
     taken = {site[key] for site in summary["sites"] for key in ("user", "port")}
     number = str(next(number for number in range(32767, 0, -1) if number not in taken))
     while True:
@@ -164,10 +163,11 @@ def check_names(summary: Summary, account: Account, force: bool) -> None:
 def changed(text: str, name: str, old: Keys, new: Keys) -> str:
     """Replaces the lines of the keys that differ. Lines that the operator has added stay."""
     differing = [key for key in old | new if old.get(key) != new.get(key)]
-    removed = {f"{key} = {value}" for key in differing for value in old.get(key, []) + new.get(key, [])}
-
-    def edited(section: str) -> str:
-        kept = "".join(line + "\n" for line in section.rstrip().split("\n") if line.strip() not in removed)
-        return kept + lines_of({key: new.get(key, []) for key in differing}) + "\n"
-
-    return "".join(edited(part) if differing and is_section_of(part, name) else part for part in cluster_file.sections(text))
+    if not differing:
+        return text
+    lines = lines_of({key: old.get(key, []) + new.get(key, []) for key in differing})
+    removed = {(key.name, key.value) for key in document.top(lines).keys}
+    file = document.read(text)
+    site = file.require("site", name)
+    return file.edit([*(key.replace("") for key in site.keys if (key.name, key.value) in removed),
+                      site.add(lines_of({key: new.get(key, []) for key in differing}))])

@@ -9,12 +9,12 @@ import pathlib
 import re
 import subprocess
 
-from connection import clusters, tables
+from connection import clusters, document, tables
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import confirm, say, warn_of_hosts
 from connection.transport import Transport
-from installation import cluster_file, images, machines_file, probes, rebuild, waiting
+from installation import images, machines_file, probes, rebuild, waiting
 from installation.hosts import Hosts
 from installation.install import JOURNAL, Installation, with_trial_keys
 
@@ -31,16 +31,17 @@ def own_key(remedy: str) -> str:
 
 
 def read_order(path: str, restores: bool = False) -> machines_file.Order:
-    order = machines_file.parse(path, machines_file.decode(pathlib.Path(path).read_bytes()), tables.top_keys(), not restores)
-    if not any(key.lower().startswith("admin") for key in cluster_file.values(order.top, "operator-key")):
+    order = machines_file.parse(path, pathlib.Path(path).read_bytes(), tables.top_keys(), not restores)
+    top = document.top(order.top)
+    if not any(key.lower().startswith("admin") for key in top.values("operator-key")):
         order.top += f"operator-key = admin {own_key('a line such as `operator-key = admin ssh-ed25519 AAAA…`')}\n"
     if restores:  # the backup has the secrets
         return order
-    if cluster_file.is_set_up(order.top, "backup"):
+    if top.is_set_up("backup"):
         raise ClientError(f"{path}: found backup, expected it later: first set its password with `machine secrets`")
-    if any(len(relay.split()) > 1 for relay in cluster_file.values(order.top, "mail-relay")):
+    if len(top.words("mail-relay")) > 1:
         raise ClientError(f"{path}: mail-relay: found a user, expected none yet: set its password with `machine secrets` afterwards")
-    if cluster_file.values(order.top, "hetzner-floating-ip"):
+    if top.values("hetzner-floating-ip"):
         raise ClientError(f"{path}: found hetzner-floating-ip, expected it later: first set its token with `machine secrets`")
     return order
 
@@ -128,10 +129,10 @@ def run(command: Command, path: str) -> str:
     installation.measure(probes.ports_of(planned))
     question = installation.show_plan()
     warn_of_hosts(clusters.summarize(planned, path))
-    operator_keys = cluster_file.values(planned, "operator-key")
+    operator_keys = document.top(planned).values("operator-key")
     say("\n".join(f"operator-key = {key}" for key in operator_keys))
     for key, effect in (("nameserver", "sites cannot look up names"), ("timeserver", "the clocks drift")):
-        if not cluster_file.values(planned, key):
+        if not document.top(planned).values(key):
             say(f"{path} has no {key}: {effect} until you set one")
     confirm(command, question)
 

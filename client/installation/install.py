@@ -15,11 +15,11 @@ from collections.abc import Callable
 
 from commands import health
 from commands.status import size, table
-from connection import clusters, ustar
+from connection import clusters, document, ustar
 from connection.clusters import ClientError, Cluster
 from connection.dialog import say
 from connection.transport import OPERATOR_PORT, RESPONSE_S, Denied, Rejected, Transport, Unreachable, for_each
-from installation import cluster_file, probes, root_ssh, stock, waiting
+from installation import probes, root_ssh, stock, waiting
 from installation.hosts import RECORD, Hosts
 from installation.images import Image
 from installation.machine import DATA_MIB, MIB, Machine, choose_disks, is_ephemeral, model, recognise
@@ -115,7 +115,7 @@ class Installation:
         self._pin(machine, host_key)
         with self._transport([machine]) as transport:
             facts = waiting.ask(transport, machine.node, "machine")
-            machine.cards = cluster_file.values(transport.call(machine.node, ["config"]), "card")
+            machine.cards = document.read(transport.call(machine.node, ["config"])).values("card")
         if not facts["unjoined"]:
             raise machine.error("it is a member of a cluster already")
         if not facts["slots"].get(facts["running"], "").startswith(machine.role + " "):

@@ -1,14 +1,14 @@
-"""The short file of `cluster create`, and the cluster file that it stands for. Pure."""
+"""The short file of `cluster create`, and the cluster file that it stands for."""
 
-import codecs
 import dataclasses
 import difflib
 import ipaddress
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 
+from connection import document
 from connection.clusters import ClientError
-from installation import cluster_file, defaults, vm_plan
+from installation import defaults, node_section, vm_plan
 from installation.default_settings import OF_CLUSTER, OF_SITES
 from installation.machine import Machine, disk_name
 from installation.vm_plan import VmPlan
@@ -39,13 +39,6 @@ class Order:
     sites: str = ""  # sections, instead of one for `site`
 
 
-def decode(data: bytes) -> str:
-    """Windows saves UTF-16 with a mark, and some editors without one."""
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode("utf-16", "replace")
-    return data.decode({0: "utf-16-be", 1: "utf-16-le"}.get(data.find(0), "utf-8-sig"), "replace")
-
-
 def address(word: str) -> str:
     try:
         return str(ipaddress.IPv4Address(word))
@@ -73,11 +66,11 @@ def rented_machine(name: str, role: str, word: str, disk: str = "") -> Machine:
     return Machine(name, role, where, user=user, wanted_disk=disk)
 
 
-def words_of(key: str, value: str, virtual: bool) -> list[str]:
+def words_of(line: document.Key, virtual: bool) -> list[str]:
+    key, value, words = line.name, line.value, " ".join(line.words).split()
     # A semicolon may part two machines. The words of a comment must not become machines, which are erased.
     if found := re.search(r"\s(;.*)", value) or re.search(r"\..*(;\s*[^\s,;.]+([\s,].*)?)$", value):
         raise ClientError(f'found "{found[1]}", expected # before a comment, and blanks between values')
-    words = [word.strip("\"'“”‘’") for word in re.split(r"[\s,;]+", value) if word]
     if key in DISK_KEYS and not virtual:
         return [disk_name(word) for word in words]
     if key in vm_plan.DEFAULTS:
@@ -90,20 +83,7 @@ def words_of(key: str, value: str, virtual: bool) -> list[str]:
     return [address(words[0]) if key == "web-address" else words[0].removesuffix(".")]
 
 
-def logical_lines(text: str) -> Iterator[tuple[int, str, str]]:
-    """Each one's number, its content and its text. As in src/syntax/lines.h, a backslash ties a line to the next that is no comment."""
-    first, content, typed = 1, "", ""
-    for number, line in enumerate(re.split(r"\r\n?|\n", text.rstrip() + "\n"), 1):
-        bare = re.sub(r"""("[^"]*"|'[^']*')|(^|\s)#.*""", r"\1", line).strip()
-        content, typed = f"{content} {bare}".removesuffix("\\").strip(), f"{typed}{line}\n"
-        if not bare.endswith("\\") and not (content and line.lstrip().startswith("#")):
-            yield first, content, typed
-            first, content, typed = number + 1, "", ""
-
-
-def require_known(line: str, key: str, known: Collection[str]) -> None:
-    if not re.match(r"[\w-]+\s*=", line):
-        raise ClientError(f'found "{line[:60]}", expected KEY = VALUE, or # before a comment')
+def require_known(key: str, known: Collection[str]) -> None:
     if key not in known:
         hints = difflib.get_close_matches(key, known, 1)
         raise ClientError(f"{key}: unknown key in the top" + "".join(f', did you mean "{hint}"?' for hint in hints))
@@ -111,7 +91,7 @@ def require_known(line: str, key: str, known: Collection[str]) -> None:
 
 def rented_machines(own: dict[str, list[str]]) -> list[Machine]:
     for role in ROLES:
-        if not 2 <= len(own[role]) <= len(cluster_file.HOST_NUMBERS[role]):
+        if not 2 <= len(own[role]) <= len(node_section.HOST_NUMBERS[role]):
             raise ClientError(f"{role}: found {len(own[role])} machines, expected two{'' if role == 'data' else ' to 39'}")
     if len(own["witness"]) > 1:
         raise ClientError(f"witness: found {len(own['witness'])} machines, expected one")
@@ -138,7 +118,8 @@ def virtual_machines(own: dict[str, list[str]], vms: VmPlan) -> list[Machine]:
     return machines
 
 
-def take_line(own: dict[str, list[str]], key: str, value: str) -> None:
+def take_line(own: dict[str, list[str]], line: document.Key) -> None:
+    key = line.name
     try:
         if key in ("network", "database"):
             raise ClientError("expected no such line: `cluster create` writes it")
@@ -147,29 +128,28 @@ def take_line(own: dict[str, list[str]], key: str, value: str) -> None:
         if key not in LISTS and own.get(key):
             raise ClientError("found it a second time, expected once")
         if key in own:
-            own[key] += words_of(key, value, "hosts" in own)
+            own[key] += words_of(line, "hosts" in own)
     except ClientError as error:
         raise ClientError(f"{key}: {error}") from None
 
 
-def parse(path: str, text: str, top_keys: Collection[str], needs_site: bool = True) -> Order:
+def parse(path: str, data: bytes, top_keys: Collection[str], needs_site: bool = True) -> Order:
     """`top_keys`: those of the top of the cluster file."""
-    virtual = bool(cluster_file.values(text, "hosts"))
+    file = document.read(data, path)
+    for section in file.sections[1:]:
+        raise ClientError(f'{path}:{section.line}: found "[{section.kind} {section.name}]", expected no section: `site add` adds more sites')
+    virtual = bool(file.top.values("hosts"))
     keys = ("hosts", *vm_plan.DEFAULTS) if virtual else (*ROLES, *DISK_KEYS)
     own: dict[str, list[str]] = {key: [] for key in (*SINGLE, "witness", *keys)}
-    top, lines = "", {}
-    for number, line, typed in logical_lines(text):
-        key, value = cluster_file.pair(line)
-        lines[key] = number
+    for line in file.top.keys:
         try:
-            if key.startswith("["):
-                raise ClientError(f'found "{line}", expected no section: `site add` adds more sites')
-            take_line(own, key, value)
-            if line:
-                require_known(line, key, [*own, *top_keys])
+            take_line(own, line)
+            require_known(line.name, [*own, *top_keys])
         except ClientError as error:
-            raise ClientError(f"{path}:{number}: {error}") from None
-        top += (f"cluster = {own[key][0]}" if key == "cluster" else "") + "\n" * typed.count("\n") if key in own else typed
+            raise ClientError(f"{path}:{line.line}: {error}") from None
+    lines = {line.name: line.line for line in file.top.keys}
+    top = file.edit(line.replace(f"cluster = {''.join(own['cluster'])}" * (line.name == "cluster") + "\n" * line.text.count("\n"))
+                    for line in file.top.keys if line.name in own)
     settings = {key: "".join(own[key]) or default for key, default in vm_plan.DEFAULTS.items() if virtual}
     vms = VmPlan("".join(own["cluster"]), settings) if virtual else None
     try:
@@ -197,8 +177,8 @@ def render(order: Order, database: bool) -> str:
            "voters": "data1 data2 witness" if order.machines[-1].role == "witness" else "data1 data2 php1 php2 web1"}
     # The sites of a backup keep their meaning.
     text = order.top + defaults.missing(order.top, OF_CLUSTER | ({} if order.sites else OF_SITES) | own)
-    for machine in order.machines:
-        text = cluster_file.add_node(text, machine, network)
+    used: list[str] = []
+    text += "".join(node_section.lines_of(machine, network, used) for machine in order.machines) + "\n"
     for name, (number, role, prefer) in ADDRESSES.items():
         address = f"{order.web_address}/32" if name == "web" and order.web_address else f"{network[number]}/{network.prefixlen}"
         if name != "db" or database:

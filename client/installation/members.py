@@ -6,12 +6,12 @@ import math
 import time
 from typing import Any
 
-from connection import clusters, routing
+from connection import clusters, document, routing
 from connection.clusters import ClientError, Node, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say, warn_of_hosts
 from connection.transport import Transport, Unreachable
-from installation import cluster_file, images, machines_file, vm_plan, waiting
+from installation import images, machines_file, node_section, vm_plan, waiting
 from installation.hosts import Hosts
 from installation.install import INSTALLER_ROLE, JOURNAL, Installation, with_trial_keys
 from installation.machine import DATA_MIB, MIB, Machine, disk_name
@@ -31,7 +31,7 @@ def require_known(transport: Transport, summary: dict[str, Any]) -> None:
 
 
 def require_database(summary: dict[str, Any], loaded: dict[str, images.Image]) -> None:
-    if "data" in loaded and "mariadb" not in loaded["data"].parts and cluster_file.values(cluster_file.sections(summary["text"])[0], "database"):
+    if "data" in loaded and "mariadb" not in loaded["data"].parts and document.top(summary["text"]).values("database"):
         raise ClientError(f"{loaded['data'].folder}: the cluster has a database, so this image needs --with mariadb")
 
 
@@ -51,17 +51,12 @@ def is_alive(transport: Transport, observer: Node, name: str) -> bool:
     return any(member["name"] == name and member["state"] in ("alive", "suspect") for member in waiting.ask(transport, observer, "members"))
 
 
-def service_addresses(summary: dict[str, Any]) -> list[str]:
-    """With the nodes' addresses in the tunnel."""
-    return [value.partition("/")[0] for value in cluster_file.values(summary["text"], "address")]
-
-
 def with_machine(summary: dict[str, Any], machine: Machine) -> str:
-    if machine.endpoint in service_addresses(summary):
+    if machine.endpoint in node_section.addresses(summary["text"]):
         raise machine.error(f"found {machine.endpoint}, which is an address of the cluster, expected the machine's own")
     if any(node["name"] == machine.name for node in summary["nodes"]):
-        return cluster_file.replace_node(summary["text"], machine)
-    return cluster_file.add_node(summary["text"], machine, cluster_file.network_of(summary["text"], summary["nodes"][0]["name"]))
+        return node_section.replace_node(summary["text"], machine)
+    return node_section.add_node(summary["text"], machine)
 
 
 def vm_of(summary: dict[str, Any], node: Node) -> Machine:
@@ -73,11 +68,12 @@ def vm_of(summary: dict[str, Any], node: Node) -> Machine:
 
 def new_machine(summary: dict[str, Any], hosts: Hosts | None, name: str, role: str, host: str) -> Machine:
     if not hosts:
-        marks = [cluster_file.OWN_VM, *(vm_plan.made_up_mac(node["endpoint"]) for node in summary["nodes"] if "host" in node)]
+        marks = [node_section.OWN_VM, *(vm_plan.made_up_mac(node["endpoint"]) for node in summary["nodes"] if "host" in node)]
         if any(mark in summary["text"] for mark in marks):  # it would erase a host
             raise ClientError("this cluster runs on your own hosts: get its folder, with vms.json, from the operator who created it")
         return machines_file.rented_machine(name, role, host)
-    return hosts.plan.new_machine(name, role, machines_file.host(host), [node["endpoint"] for node in summary["nodes"]], service_addresses(summary))
+    endpoints = [node["endpoint"] for node in summary["nodes"]]
+    return hosts.plan.new_machine(name, role, machines_file.host(host), endpoints, node_section.addresses(summary["text"]))
 
 
 def images_for(transport: Transport, command: Command, roles: set[str]) -> dict[str, images.Image]:
@@ -125,16 +121,17 @@ def install(transport: Transport, command: Command, role: str, host: str, name: 
     installation.examine(max(disk["data_bytes"] for disk in facts["disks"]) // MIB if role == "data" else 0)
     warn_of_hosts(clusters.summarize(with_machine(summary, with_trial_keys(machine)), "cluster.conf"))
     secrets = transport.call(data_node, ["machine", "secrets"])
+    database_keys = document.read(secrets, "node.conf").top.values("database-key")
     installation.measure([])
     confirm(command, installation.show_plan())
 
-    installation.write_disks(cluster_file.values(summary["text"], "operator-key"), [])
+    installation.write_disks(document.top(summary["text"]).values("operator-key"), [])
     data_node, summary = current(transport)  # minutes have passed
     text = with_machine(summary, machine)
     if machine.key not in summary["text"]:
         say(f"{machine.name}: telling the other nodes")
         transport.call(data_node, ["apply", "-", "--yes"], text.encode())
-    installation.join(text, {"data": secrets, "php": "".join(f"database-key = {key}\n" for key in cluster_file.values(secrets, "database-key"))})
+    installation.join(text, {"data": secrets, "php": "".join(f"database-key = {key}\n" for key in database_keys)})
     with contextlib.closing(Transport(clusters.register(cluster.folder, clusters.summarize(text, "cluster.conf"), installation.host_keys))) as new:
         waiting.retry(new, require_alive)
         installation.finish()  # another node may need replacing during the copy
@@ -167,7 +164,7 @@ def remove(transport: Transport, command: Command, node: Node) -> str:
         except Unreachable as error:
             say(f"warning: {error}; remove the VM there if the host returns")
     data_node, summary = current(transport)
-    text = cluster_file.remove_node(summary["text"], node.name, others[0])
+    text = node_section.remove_node(summary["text"], node.name, others[0])
     transport.call(data_node, ["apply", "-", "--yes"], text.encode())
     clusters.register(transport.cluster.folder, clusters.summarize(text, "cluster.conf"), {})
     return f"{node.name} is removed. Its disk was not erased"
@@ -178,7 +175,7 @@ def run(transport: Transport, command: Command) -> str:
     match command.arguments:
         case ["add", "php" | "web" as role, host]:
             return install(transport, command, role, host)
-        case ["replace", name, host] if transport.cluster.node(name).role in cluster_file.HOST_NUMBERS:
+        case ["replace", name, host] if transport.cluster.node(name).role in node_section.HOST_NUMBERS:
             return install(transport, command, transport.cluster.node(name).role, host, name)
         case ["remove", name]:
             return remove(transport, command, transport.cluster.node(name))

@@ -1,8 +1,8 @@
-"""What `machine probe` has found between the machines, and whether they are fast enough. Pure."""
+"""What `machine probe` has found between the machines, and whether they are fast enough."""
 
 from typing import Any
 
-from installation import cluster_file
+from connection import document
 from installation.machine import Machine
 
 SHAPE = [{"address": str, "round_trip_us": int, "small": [int], "large": [int]}]  # for health.fits()
@@ -13,7 +13,7 @@ ROUND_TRIP_MS, FLUSH_MS = 2, 10
 
 
 def ports_of(text: str) -> list[int]:
-    return [int("".join(cluster_file.values(text, key)).strip("\"'") or port) for key, port in PORTS.items()]
+    return [int(document.top(text).word(key) or port) for key, port in PORTS.items()]
 
 
 def words(machine: Machine, machines: list[Machine], ports: list[int], seconds: int) -> list[str]:

@@ -8,12 +8,12 @@ import subprocess
 from urllib.parse import quote
 
 from commands import one_node
-from connection import routing
+from connection import document, routing
 from connection.clusters import ClientError, Node
 from connection.command import Command
 from connection.dialog import say
 from connection.transport import Transport, for_each
-from installation import cluster_file, defaults, waiting
+from installation import defaults, waiting
 from installation.machines_file import Order
 
 # These describe the lost machines. `cluster create` writes its own, or takes them from its file.
@@ -51,30 +51,30 @@ class Rebuild:
         if not continues or not self.folder.exists():
             shutil.rmtree(self.folder, ignore_errors=True)
             fetch(repository, self.folder)
-        top, *sections = cluster_file.sections(cluster_file.joined((self.folder / "tmp/settings/cluster.conf").read_text("utf-8-sig")))
-        self.top = cluster_file.without(top, OF_MACHINES)
-        self.sites = {name: section for section in sections if (name := cluster_file.site_of(section))}
+        self.file = document.read((self.folder / "tmp/settings/cluster.conf").read_bytes(), "the backup's cluster.conf")
+        self.sites = {section.name: section for section in self.file.of_kind("site")}
 
     def secrets(self, new_database_key: str) -> dict[str, str]:
         """The old database key keeps the passwords in the sites' settings files valid. The login to the repository may have changed."""
-        lines = (self.folder / "tmp/settings/secrets").read_text("utf-8")
-        database = f"database-key = {next(iter(cluster_file.values(lines, 'database-key')), new_database_key)}\n"
+        old = document.read((self.folder / "tmp/settings/secrets").read_bytes(), "the backup's secrets")
+        database = f"database-key = {old.top.word('database-key') or new_database_key}\n"
         variables = ("RESTIC_PASSWORD", *LOGINS.get(self.repository.partition(":")[0], ()))
         given = {key: os.environ[name] for key, name in zip(("backup-password", "backup-user", "backup-secret"), variables) if os.environ.get(name)}
-        lines = cluster_file.without(lines, ["database-key", *given])
+        lines = old.edit(old.top.drop(["database-key", *given]))
         lines += "".join(f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in given.items())
         return {"php": database, "data": database + lines}
 
     def complete(self, order: Order) -> None:
         """The operator's file overrides the old settings."""
-        given = [cluster_file.pair(line)[0] for line in order.top.splitlines()]
-        order.top = cluster_file.without(order.top, ["backup"]) + cluster_file.without(self.top, ["backup", *given])
+        given = [key.name for key in document.top(order.top).keys]
+        order.top = document.without(order.top, ["backup"]) + document.without(self.file.top.text, [*OF_MACHINES, "backup", *given])
         order.top += f"backup = {self.repository}\n"
         # What a file without the keys means.
         order.top += defaults.missing(order.top, {"php-version": "8.2", "port-25": "open"})
         order.site = next(iter(self.sites))
-        order.sites = "".join(cluster_file.without(section, ["address", "seed", "suspended"]).rstrip()
-                              + f"\naddress = nfs-{'ab'[number % 2]}\nsuspended = empty\n\n" for number, section in enumerate(self.sites.values()))
+        edits = [edit for number, site in enumerate(self.sites.values())
+                 for edit in (*site.drop(["address", "seed", "suspended"]), site.add(f"address = nfs-{'ab'[number % 2]}\nsuspended = empty\n"))]
+        order.sites = "".join(site.text for site in document.read(self.file.edit(edits)).of_kind("site"))
 
     def restore(self, transport: Transport, text: str) -> None:
         settings, keys_done = self.folder / "etc/supervisor", self.folder / "keys-done"
@@ -91,12 +91,12 @@ class Rebuild:
             call(transport, "apply", "-", "--yes", "--force", data=one_node.settings_archive(settings))
             keys_done.touch()
         failures = []
-        for section in cluster_file.sections(call(transport, "config")):
-            if cluster_file.values(section, "suspended") == ["empty"]:
+        for section in document.read(call(transport, "config")).of_kind("site"):
+            if section.word("suspended") == "empty":
                 try:
-                    self.restore_site(transport, cluster_file.site_of(section))
+                    self.restore_site(transport, section.name)
                 except ClientError as error:
-                    failures.append(f"{cluster_file.site_of(section)} stays suspended: {error}")
+                    failures.append(f"{section.name} stays suspended: {error}")
         if failures:
             raise ClientError("\n".join([*failures, "the other sites are online; repeat this command, or use `restore SITE`",
                                          "a site that has no backup starts empty when you remove its line `suspended = empty`"]))
@@ -104,12 +104,12 @@ class Rebuild:
 
     def restore_site(self, transport: Transport, site: str) -> None:
         say(f"restoring {site}")
-        stays = [value.lower() for value in cluster_file.values(self.sites.get(site, ""), "suspended")] == ["yes"]
+        stays = site in self.sites and self.sites[site].word("suspended").lower() == "yes"
         call(transport, "restore", site, "--yes", *["--suspended"] * stays)
 
 
 def first_settings(text: str) -> str:
-    return cluster_file.without(text, LATER)
+    return document.without(text, LATER)
 
 
 def call(transport: Transport, *words: str, data: bytes = b"") -> str:

@@ -10,11 +10,11 @@ import pathlib
 import tempfile
 
 from commands import health
-from connection import clusters
+from connection import clusters, document
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import confirm, say
-from installation import cluster_file, create, machines_file, root_ssh, stock
+from installation import create, machines_file, node_section, root_ssh, stock
 from installation.machine import Machine
 
 SHAPE = {"name": str, "host_key": str, "text": str}
@@ -47,13 +47,14 @@ def examine(folder: pathlib.Path, word: str) -> Patient:
 
 
 def repaired(text: str, key: str, moved: list[Machine]) -> str:
-    top, *sections = cluster_file.sections(text)
-    lines = [line for line in cluster_file.joined(top).splitlines(True) if cluster_file.pair(line)[0] != "operator-from"]
-    if not any(value.lower().startswith("admin") and key.split()[1] in value for value in cluster_file.values(top, "operator-key")):
-        lines = [f"operator-key = admin {key}\n", *(line for line in lines if cluster_file.pair(line)[0] != "operator-key" or key not in line)]
-    text = "".join(lines + sections)
+    top = document.top(text)
+    own = [line for line in top.keys if line.name == "operator-key" and key.split()[1] in line.value]
+    edits = top.drop(["operator-from"])
+    if not any(line.value.lower().startswith("admin") for line in own):
+        edits += [*(line.replace("") for line in own), top.add(f"operator-key = admin {key}\n")]
+    text = document.read(text).edit(edits)
     for machine in moved:
-        text = cluster_file.replace_keys(text, machine.name, ("endpoint", "card"), cluster_file.address_lines(machine))
+        text = node_section.replace_keys(text, machine.name, ("endpoint", "card"), node_section.address_lines(machine))
     return text
 
 
@@ -78,7 +79,7 @@ def run(command: Command, words: list[str]) -> str:
         if summary["cluster"] != name:
             raise patient.machine.error(f"found the cluster {summary['cluster']}, expected {name}")
         say(f"{patient.machine.host} is {patient.machine.name}")
-        for line in difflib.ndiff(cluster_file.joined(patient.text).splitlines(), cluster_file.joined(text).splitlines()):
+        for line in difflib.ndiff(patient.text.splitlines(), text.splitlines()):
             if line.startswith(("+", "-")):
                 say(f"  {line}")
     confirm(command, "These lines will change in the stored settings.")

@@ -5,20 +5,23 @@ into a hold, in which only operators reach it. When all are held, they get the f
 held nodes, or held and new ones.
 """
 
-from connection import clusters
+from connection import clusters, document
 from connection.clusters import ClientError
 from connection.command import Command
 from connection.dialog import confirm
 from connection.transport import Transport
-from installation import cluster_file, hold, members, waiting
+from installation import hold, members, waiting
 
 # A node with a mistake in one of these could not be reached again, or would not find its data.
 FIXED = ("cluster", "network", "operator-key", "operator-port", "operator-from", "role", "address", "endpoint", "card", "key", "tunnel-key", "disk")
 
 
-def fixed(text: str) -> list[tuple[str, str]]:
-    without_sites = "".join(section for section in cluster_file.sections(text) if not cluster_file.site_of(section))
-    return [pair for pair in cluster_file.settings(without_sites) if pair[0] in FIXED or pair[0].startswith("[")]
+def settings(text: str) -> list[tuple[str, str, list[tuple[str, str]]]]:
+    return [(one.kind, one.name, [(key.name, key.value) for key in one.keys]) for one in document.read(text).sections]
+
+
+def fixed(text: str) -> list[tuple[str, str, list[tuple[str, str]]]]:
+    return [(kind, name, [key for key in keys if key[0] in FIXED]) for kind, name, keys in settings(text) if kind != "site"]
 
 
 def run(transport: Transport, command: Command, path: str) -> str:
@@ -33,7 +36,7 @@ def run(transport: Transport, command: Command, path: str) -> str:
         own = transport.call(node, ["config"])
         if fixed(own) != fixed(text):
             raise ClientError(f"{path}: found other nodes, addresses or keys than {node.name} has, expected the same: change these with `apply`")
-        differs |= cluster_file.settings(own) != cluster_file.settings(text)
+        differs |= settings(own) != settings(text)
     if differs:
         confirm(command, "All nodes will reboot twice. The sites are offline meanwhile.")
         hold.hold_all(transport, nodes)

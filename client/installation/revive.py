@@ -9,12 +9,12 @@ import pathlib
 import re
 import time
 
-from connection import clusters
+from connection import clusters, document
 from connection.clusters import ClientError, Node, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say
 from connection.transport import Transport, Unreachable
-from installation import cluster_file, hold, members, waiting
+from installation import hold, members, node_section, waiting
 
 
 def survivors(transport: Transport, dead: Node) -> list[Node]:
@@ -41,8 +41,7 @@ def require_offline(transport: Transport, nodes: list[Node], dead: Node) -> None
 def agreed_file(transport: Transport, nodes: list[Node], dead: Node) -> str:
     """Any one node may be compromised. An interrupted run has given the new machine to some."""
     texts = [re.sub(r"\A#: version .*\n", "", transport.call(node, ["config"])) for node in nodes]
-    # As text: this client and the program may split a hostile file into different lines.
-    if len({cluster_file.replace_keys(text, dead.name, cluster_file.OF_MACHINE, "") for text in texts}) != 1:
+    if len({node_section.replace_keys(text, dead.name, node_section.OF_MACHINE, "") for text in texts}) != 1:
         raise ClientError("the nodes have different cluster files: compare them with `--node all config`")
     return texts[0]
 
@@ -52,7 +51,7 @@ def secrets_for(transport: Transport, command: Command, nodes: list[Node], text:
         return pathlib.Path(path).read_text("utf-8")
     if data := [node for node in nodes if node.role == "data"]:
         return transport.call(data[0], ["machine", "secrets"])
-    if any(cluster_file.is_set_up(cluster_file.sections(text)[0], key) for key in ("backup", "mail-relay", "hetzner-floating-ip")):
+    if any(document.top(text).is_set_up(key) for key in ("backup", "mail-relay", "hetzner-floating-ip")):
         say("warning: only the data nodes had the passwords. If the new node asks for one, repeat the command with --secrets=FILE")
     found = {transport.call(node, ["machine", "secrets"]) for node in nodes if node.role == "php"}
     if len(found) != 1:
@@ -78,7 +77,7 @@ def run(transport: Transport, command: Command) -> str:
     secrets = secrets_for(transport, command, nodes, summary["text"])
     confirm(command, f"{installation.show_plan()} The other nodes will reboot twice.")
 
-    installation.write_disks(cluster_file.values(summary["text"], "operator-key"), [])
+    installation.write_disks(document.top(summary["text"]).values("operator-key"), [])
     text = members.with_machine(summary, machine)
     installation.join(text, {"data": secrets}, int(time.time()))  # newer than the settings on the data disk
     hold.hold_all(transport, nodes)

@@ -11,7 +11,7 @@ from connection.clusters import ClientError, UsageError
 from connection.command import Command
 from connection.dialog import confirm, say, warn_of_hosts
 from connection.transport import Transport
-from installation import cluster_file, machines_file, members, waiting
+from installation import machines_file, members, node_section, waiting
 from installation.hosts import Hosts
 
 
@@ -34,11 +34,11 @@ def run(transport: Transport, command: Command) -> str:
         waiting.require_spare(transport)
         new.system_disk = {"bytes": hosts.disk_bytes(old)}
         hosts.require_room([new])
-        warn_of_hosts(clusters.summarize(cluster_file.set_host(summary["text"], node.name, target), "cluster.conf"))
+        warn_of_hosts(clusters.summarize(node_section.set_host(summary["text"], node.name, target), "cluster.conf"))
         confirm(command, f"{node.name} will move from {old.host} to {target}.")
         say(f"{node.name}: copying up to {size(new.system_disk['bytes'])}; `virsh domjobinfo {name}` on {old.host} shows the progress")
         hosts.migrate(old, target)
     hosts.finish_move(old, new)
     data_node, summary = members.current(transport)  # hours may have passed
-    transport.call(data_node, ["apply", "-", "--yes"], cluster_file.set_host(summary["text"], node.name, target).encode())
+    transport.call(data_node, ["apply", "-", "--yes"], node_section.set_host(summary["text"], node.name, target).encode())
     return f"{node.name} runs on {target}"

@@ -7,6 +7,8 @@
 
 enum section_kind { SECTION_TOP, SECTION_NODE, SECTION_ADDRESS, SECTION_SHARE, SECTIONS };
 
+/* Of a header. SECTIONS: it has none of these. */
+enum section_kind section_kind(const struct line *header);
 const struct key *section_keys(enum section_kind section);
 const struct key *identity_keys(void);
 

@@ -154,28 +154,36 @@ static bool add_entry(struct parser *parser, const struct place *place, const ch
 	return true;
 }
 
+enum section_kind section_kind(const struct line *header)
+{
+	enum section_kind kind = SECTION_NODE;
+
+	if (strcmp(header->key, "share") == 0) /* its old name */
+		return SECTION_SHARE;
+	while (kind < SECTIONS && strcmp(sections[kind].name, header->key) != 0)
+		kind++;
+	return kind;
+}
+
 bool cluster_section_begin(struct parser *parser, const struct line *line)
 {
-	struct place place = {parser->report, parser->file, line->number, line->key};
+	const enum section_kind kind = section_kind(line);
+	const struct place place = {parser->report, parser->file, line->number,
+				    kind == SECTIONS ? "section" : line->key};
 
 	cluster_keys_end(parser);
-	for (size_t i = SECTION_NODE; i < SECTIONS; i++) {
-		if (strcmp(sections[i].name, line->key) != 0 &&
-		    (i != SECTION_SHARE || strcmp(line->key, "share") != 0)) /* its old name */
-			continue;
-		parser->section = (enum section_kind)i;
-		if (!add_entry(parser, &place, line->value))
-			return false;
-		parser->section_line = line->number;
-		memset(parser->key_line[i], 0, sizeof(parser->key_line[i]));
-		/* That it is there counts as well. */
-		const uint64_t of_name = note(parser, sections[i].parts, "", present(parser));
-		if (i == SECTION_SHARE)
-			parser_site(parser)->digest = of_name;
-		return true;
-	}
-	place.key = "section";
-	return place_expected(&place, line->key, "node, address or site");
+	if (kind == SECTIONS)
+		return place_expected(&place, line->key, "node, address or site");
+	parser->section = kind;
+	if (!add_entry(parser, &place, line->value))
+		return false;
+	parser->section_line = line->number;
+	memset(parser->key_line[kind], 0, sizeof(parser->key_line[kind]));
+	/* That it is there counts as well. */
+	const uint64_t of_name = note(parser, sections[kind].parts, "", present(parser));
+	if (kind == SECTION_SHARE)
+		parser_site(parser)->digest = of_name;
+	return true;
 }
 
 bool cluster_add_word(struct parser *parser, const struct place *place, struct words *words,

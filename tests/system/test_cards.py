@@ -67,7 +67,7 @@ def converted(client, system, serves_ipv6=True):  # noqa: F811
 
 
 def with_cards(client, lines):  # noqa: F811
-    text = client.cluster_file.replace_keys(planned(client, EXAMPLE), "web1", ("card",), "".join(f"card = {line}\n" for line in lines))
+    text = client.node_section.replace_keys(planned(client, EXAMPLE), "web1", ("card",), "".join(f"card = {line}\n" for line in lines))
     with open("cluster.conf", "w", encoding="utf-8") as file:
         file.write(client.clusters.summarize(text, "cluster.conf")["text"])
 

@@ -80,12 +80,12 @@ def test_check_warns_of_an_unknown_key_for_new_sites(client, tmp_path):
 
 
 def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
-    old = "unknown-hosts = first-site\n" + client.cluster_file.without(planned(client, EXAMPLE), client.defaults.OF_SITES)
+    old = "unknown-hosts = first-site\n" + client.document.without(planned(client, EXAMPLE), client.defaults.OF_SITES)
     for name, keys in {"warm": "user = 1002\nwarm-up = /", "one": "user = 1003", "other": "user = 1003", "nobody": ""}.items():
         old += f"[share {name}]\naddress = nfs-a\n{keys}\n"
     new = client.defaults.added_to(old)
     client.clusters.summarize(new, "cluster.conf")
-    assert client.cluster_file.values(new, "idle-stop") == ["15m", *["never"] * 4] and "refuse" not in new
+    assert client.document.read(new).values("idle-stop") == ["15m", *["never"] * 4] and "refuse" not in new
     assert "client-requests" not in new, "behind a TCP balancer it would limit all clients together"
     assert client.defaults.added_to(new) == new
 
@@ -93,15 +93,15 @@ def test_an_old_cluster_gets_the_new_settings_and_keeps_its_own(client):
 def test_a_file_as_people_type_it_names_the_same_machines(client):
     typed = "\ufeff" + EXAMPLE.replace("data = 203.0.113.11 ", "Data=root@203.0.113.11,  # first\n  data = ").replace("\n", "\r\n")
     planned(client, typed)
-    assert client.create.read_order("hosting.conf").machines == client.machines_file.parse("", EXAMPLE, client.tables.top_keys()).machines
+    assert client.create.read_order("hosting.conf").machines == client.machines_file.parse("", EXAMPLE.encode(), client.tables.top_keys()).machines
 
 
 @pytest.mark.parametrize("saved", [
-    EXAMPLE.encode("utf-16"), EXAMPLE.encode("utf-16-le"), EXAMPLE.encode("utf-16-be"), EXAMPLE.replace("\n", "\r").encode(),
-    (EXAMPLE + "# f\xfcr M\xfcller").encode("latin-1"), EXAMPLE.replace(".21 ", ".21 \\ # one\n# two\n  ").encode(),
+    EXAMPLE.replace("\n", "\r\n").encode("utf-8-sig"), EXAMPLE.replace("= hosting", "= “hosting”").encode(),
+    EXAMPLE.replace(".21 ", ".21 \\ # one\n# two\n  ").encode(),
     EXAMPLE.replace(".22", ".22 # \\").encode(), EXAMPLE.replace(".21 ", ".21; ").encode(),
     EXAMPLE.replace("example.org", "example.org.").encode(), EXAMPLE.replace("= hosting", "= hosting;").encode(),
-], ids=["utf-16", "little-endian", "big-endian", "cr", "latin-1", "tied", "not tied", "semicolon", "dot", "ending"])
+], ids=["windows", "quotes", "tied", "not tied", "semicolon", "dot", "ending"])
 def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
     def meaning(data):
         (tmp_path / "hosting.conf").write_bytes(data)
@@ -109,6 +109,31 @@ def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
         return order.machines, order.site, client.clusters.summarize(client.create.check("hosting.conf", order, True), "")["cluster"]
 
     assert meaning(saved) == meaning(EXAMPLE.encode())
+
+
+@pytest.mark.parametrize("saved, message", [
+    (EXAMPLE.encode("utf-16"), "hosting.conf:1: found UTF-16"), (EXAMPLE.encode("utf-16-le"), "hosting.conf:1: found a NUL byte"),
+    (f"#\n# f\xfcr M\xfcller\n{EXAMPLE}".encode("latin-1"), "hosting.conf:2: found bytes that are not UTF-8"),
+    (EXAMPLE.replace("\n", "\r").encode(), "hosting.conf:1: found a carriage return within a line"),
+], ids=["utf-16", "no mark", "latin-1", "cr"])
+def test_a_file_that_is_no_utf_8_is_refused_with_its_cause(client, tmp_path, saved, message):
+    (tmp_path / "hosting.conf").write_bytes(saved)
+    assert refusal(client, client.create.read_order, "hosting.conf").startswith(message)
+
+
+def test_the_client_reads_a_file_as_the_nodes_do(client):
+    text = ('cluster = a\n[Share "Straße.example"]\nTime_Zone = “Europe/Berlin” # here\nheader = "X-A: 1 # 2"\n'
+            'closed = "/a,/b"\ncron = @daily echo \\\n [site]\n')
+    assert client.section.zone_of({"text": text}, "xn--strae-oqa.example") == "Europe/Berlin"
+    assert client.exported.read_keys(client.document.read(text).of_kind("site")) == {
+        "time-zone": ["“Europe/Berlin”"], "header": ['"X-A: 1 # 2"'], "closed": ['"/a,/b"'], "cron": ["@daily echo  [site]"]}
+
+
+def test_a_rescue_changes_only_its_lines(client):
+    before = "# ours\nnameserver = 192.0.2.53 \\\n  192.0.2.54\n"
+    before += planned(client, EXAMPLE.replace("= admin", "= read") + KEY.replace("AAAA\n", "BBBB\n"))
+    after = client.rescue.repaired("operator-from = \\\n 192.0.2.0/24\n" + before, KEY.partition("admin ")[2].strip(), [])
+    assert after == before.replace(KEY.replace("admin", "read"), "").replace("\n\n[node data1]", f"\n{KEY}\n[node data1]")
 
 
 @pytest.mark.parametrize("old, new, message", [
@@ -125,8 +150,8 @@ def test_a_file_as_editors_save_it_means_the_same(client, tmp_path, saved):
     *(("= hosting", f"= {typed}", f'hosting.conf:1: cluster: found "{typed}", expected one name of at most 16 of a-z')
       for typed in ("mueller-webhosting", "Hosting", "hosting.")),
     ("site =", "web-address = 203.0.113.31\nsite =", "hosting.conf:5: web-address: found the address of web1"),
-    ("cluster =", "cluster:", 'hosting.conf:1: found "cluster: hosting", expected KEY = VALUE'),
-    (".21 ", ".21\n  ", 'hosting.conf:4: found "203.0.113.22", expected KEY = VALUE'),
+    ("cluster =", "cluster:", 'hosting.conf:1: line: found "cluster: hosting", expected KEY = VALUE'),
+    (".21 ", ".21\n  ", 'hosting.conf:4: line: found "203.0.113.22", expected KEY = VALUE'),
     ("web =", "wbe =", 'hosting.conf:4: wbe: unknown key in the top, did you mean "web"'),
     ("data =", "data1 =", 'hosting.conf:2: data1: unknown key in the top, did you mean "data"'),
     ("203.0.113.32", "203.0.113.11", "for both data1 and web2"),
@@ -170,7 +195,7 @@ def test_a_node_is_added_replaced_and_removed_and_nothing_else_changes(client):
         text = client.members.with_machine(client.clusters.summarize(text, ""), machine)
     last = client.clusters.summarize(text, "")["nodes"][-1]
     assert (last["name"], last["address"], last["endpoint"]) == ("php3", "10.77.0.23", "192.0.2.31") and first.key not in text
-    assert client.cluster_file.remove_node(text, "php3", "php1") == before
+    assert client.node_section.remove_node(text, "php3", "php1") == before
 
 
 @pytest.mark.parametrize("moved, expected", [({}, []), ({"witness": "203.0.113.2"}, ["2 of 3 voters"]), ({"php2": "203.0.113.2"}, ["all php nodes"]),
@@ -178,7 +203,7 @@ def test_a_node_is_added_replaced_and_removed_and_nothing_else_changes(client):
 def test_check_warns_if_the_loss_of_one_host_stops_the_sites(client, tmp_path, moved, expected):
     text = planned(client, OWN)
     for node, host in moved.items():
-        text = client.cluster_file.set_host(text, node, host)
+        text = client.node_section.set_host(text, node, host)
     (tmp_path / "cluster.conf").write_text(text)
     done = subprocess.run([BINARY, "check", tmp_path, f"--accounts={TOP}/image/root/common/etc"], capture_output=True, text=True)
     assert done.returncode == 0 and re.findall("this host has (.*):", done.stderr) == expected, done.stderr
@@ -204,7 +229,7 @@ def test_a_mistake_about_own_hosts_is_named(client, old, new, message):
 
 def test_a_host_name_from_a_compromised_node_does_not_reach_a_shell(client):
     for host in ("-oProxyCommand", "a$(b)", "a b"):
-        text = client.cluster_file.set_host(planned(client, OWN), "web1", host)
+        text = client.node_section.set_host(planned(client, OWN), "web1", host)
         assert "expected an IPv4 address or a host name" in refusal(client, client.clusters.summarize, text, "cluster.conf")
 
 

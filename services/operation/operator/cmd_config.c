@@ -106,7 +106,7 @@ static void print_json(const struct cluster *cluster, const char *text, bool own
 static const char *copy_for_caller(const struct cluster *cluster, const char *text)
 {
 	static struct buffer copy;
-	const struct difference_text file = {text, strlen(text)};
+	const struct span file = {text, strlen(text)};
 
 	if (operator_is_admin(cluster))
 		copy_print(buffer_begin(&copy), file);

@@ -230,6 +230,7 @@ static const struct verb verbs[] = {
 };
 
 static const struct worker workers[] = {
+	{"document", operator_document_worker},
 	{"operator", operator_worker},
 	{"operator-host-key", operator_host_key_worker},
 	{0},

@@ -47,6 +47,7 @@ const char *operator_host_key(const uint8_t secret_key[KEY_BYTES], char text[HOS
 
 int cmd_config(int argc, char **argv);
 int cmd_host_key(int argc, char **argv);
+int operator_document_worker(int argc, char **argv);
 int operator_host_key_worker(int argc, char **argv);
 int operator_login(int argc, char **argv);
 int operator_worker(int argc, char **argv);

@@ -316,7 +316,7 @@ static int stamp_one(void *owner, const struct tar_file *file)
 	if (strcmp(copy.name, "cluster.conf") == 0) {
 		/* Only now, so that the nodes' findings have the line numbers of the copy. */
 		copy_print_unmarked(buffer_begin(&unmarked),
-				    (struct difference_text){file->data, file->bytes});
+				    (struct span){file->data, file->bytes});
 		buffer_end(&unmarked);
 		copy.data = unmarked.text;
 		copy.bytes = unmarked.size;

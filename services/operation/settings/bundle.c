@@ -240,15 +240,15 @@ static int look(void *owner, const struct tar_file *file)
 	return 1;
 }
 
-struct difference_text bundle_find(const struct bundle *bundle, const char *name)
+struct span bundle_find(const struct bundle *bundle, const char *name)
 {
 	struct tar_file wanted = {.name = name};
 
 	tar_each(bundle->archive, bundle->used, look, &wanted);
-	return (struct difference_text){wanted.data, wanted.bytes};
+	return (struct span){wanted.data, wanted.bytes};
 }
 
-struct difference_text bundle_cluster_file(const struct bundle *bundle)
+struct span bundle_cluster_file(const struct bundle *bundle)
 {
 	return bundle_find(bundle, CLUSTER_FILE);
 }

@@ -8,7 +8,7 @@
 
 #include "services/operation/settings/channel.h"
 #include "src/base/tar.h"
-#include "src/syntax/difference.h"
+#include "src/clusterfile/document.h"
 
 struct bundle {
 	size_t used;  /* of the archive, without its end */
@@ -21,8 +21,8 @@ struct bundle {
  * -1: said. */
 int bundle_read(struct bundle *bundle, const char *path);
 void bundle_empty(struct bundle *bundle);
-struct difference_text bundle_find(const struct bundle *bundle, const char *name);
-struct difference_text bundle_cluster_file(const struct bundle *bundle);
+struct span bundle_find(const struct bundle *bundle, const char *name);
+struct span bundle_cluster_file(const struct bundle *bundle);
 /* To an empty bundle. -1 with a message. */
 int bundle_add_cluster_file(struct bundle *bundle, const char *text);
 /* Likewise, the files of an archive. */

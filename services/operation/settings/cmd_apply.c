@@ -12,7 +12,6 @@
 #include "services/operation/settings/compare.h"
 #include "services/operation/settings/copy.h"
 #include "services/operation/settings/feature.h"
-#include "services/operation/settings/merge.h"
 #include "services/operation/settings/writer.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
@@ -22,7 +21,7 @@
 
 #define OUTDATED "not applied: the cluster file has changed since this copy was fetched"
 
-static const char *string_of(struct writer *writer, struct difference_text file)
+static const char *string_of(struct writer *writer, struct span file)
 {
 	const char *text = arena_strndup(&writer->arena, file.text ? file.text : "", file.size);
 
@@ -67,16 +66,18 @@ static bool keeps_users_apart(const struct cluster *merged, const struct cluster
 }
 
 /* The present cluster file with the changes from `base` to `mine`. NULL after a message. */
-static const char *merge_into_present(struct writer *writer, struct difference_text base,
-				      struct difference_text mine)
+static const char *merge_into_present(struct writer *writer, struct span base, struct span mine)
 {
+	struct config_report conflicts = {0};
 	struct arena *arena = &writer->arena;
-	const struct difference_text theirs = bundle_cluster_file(&writer->present->bundle);
+	const struct span theirs = bundle_cluster_file(&writer->present->bundle);
 	const struct cluster *my = current_parse(arena, "cluster.conf", string_of(writer, mine));
 	const struct cluster *their = current_parse(arena, "present", string_of(writer, theirs));
-	const char *text = my && their ? merge(arena, base, mine, theirs) : NULL;
-	const struct cluster *merged = current_parse(arena, "merged", text);
+	const char *text =
+		my && their ? document_merge(arena, &conflicts, base, mine, theirs) : NULL;
 
+	config_report_log(&conflicts);
+	const struct cluster *merged = current_parse(arena, "merged", text);
 	return merged && keeps_users_apart(merged, my, their) ? text : NULL;
 }
 
@@ -96,7 +97,7 @@ static bool is_recent(const struct writer *writer, const struct bundle *given)
 	return false;
 }
 
-static bool refuse_copy(const struct writer *writer, struct difference_text copy)
+static bool refuse_copy(const struct writer *writer, struct span copy)
 {
 	struct buffer differences = {0};
 
@@ -113,7 +114,7 @@ static bool refuse_copy(const struct writer *writer, struct difference_text copy
 static bool merge_copy(struct writer *writer, const struct bundle *given, struct bundle *new)
 {
 	static struct version base;
-	const struct difference_text copy = bundle_cluster_file(given);
+	const struct span copy = bundle_cluster_file(given);
 
 	if (!current_parse(&writer->arena, "cluster.conf", string_of(writer, copy)))
 		return false;
@@ -140,8 +141,7 @@ static bool merge_copy(struct writer *writer, const struct bundle *given, struct
 static bool make_from_file(struct writer *writer, struct bundle *new)
 {
 	const struct bundle *given = writer->owner, *present = &writer->present->bundle;
-	const struct difference_text old = bundle_cluster_file(present),
-				     copy = bundle_cluster_file(given);
+	const struct span old = bundle_cluster_file(present), copy = bundle_cluster_file(given);
 	const enum copy_state state = copy_state(copy, old);
 
 	if (state == COPY_REDACTED) {

@@ -8,45 +8,36 @@
 struct comparing {
 	FILE *to;
 	const struct bundle *old, *new;
-	const char *name; /* of the file at hand, until it was printed */
 	size_t count;
 };
 
-static void print(void *owner, char sign, const char *line)
-{
-	struct comparing *comparing = owner;
-
-	if (!comparing->to)
-		return;
-	if (comparing->name)
-		fprintf(comparing->to, "%s\n", comparing->name);
-	comparing->name = NULL;
-	fprintf(comparing->to, "%c %s\n", sign, line);
-}
-
 /* A template is in another program's language: any byte counts. */
-static void compare_texts(struct comparing *comparing, const char *name, struct difference_text old,
-			  struct difference_text new)
+static size_t compare_texts(FILE *to, const char *name, struct span old, struct span new)
 {
 	const char *ending = strrchr(name, '.');
+	const bool is_template = ending && strcmp(ending, ".in") == 0, both = old.text && new.text;
+	const size_t count = is_template ? !both || old.size != new.size ||
+						   memcmp(old.text, new.text, old.size) != 0
+					 : document_difference(NULL, old, new);
 
-	comparing->name = name;
-	if (!ending || strcmp(ending, ".in") != 0) {
-		comparing->count += difference(&old, &new, print, comparing);
-	} else if (!old.text || !new.text || old.size != new.size ||
-		   memcmp(old.text, new.text, old.size) != 0) {
-		print(comparing, new.text ? '+' : '-',
-		      old.text && new.text ? "(changed)" : "(the whole file)");
-		comparing->count++;
-	}
+	if (!to || count == 0)
+		return count;
+	fprintf(to, "%s\n", name);
+	if (is_template)
+		fprintf(to, "%c %s\n", new.text ? '+' : '-',
+			both ? "(changed)" : "(the whole file)");
+	else
+		document_difference(to, old, new);
+	return count;
 }
 
 static int compare_file(void *owner, const struct tar_file *file)
 {
 	struct comparing *comparing = owner;
 
-	compare_texts(comparing, file->name, bundle_find(comparing->old, file->name),
-		      (struct difference_text){file->data, file->bytes});
+	comparing->count +=
+		compare_texts(comparing->to, file->name, bundle_find(comparing->old, file->name),
+			      (struct span){file->data, file->bytes});
 	return 0;
 }
 
@@ -55,9 +46,9 @@ static int compare_lost(void *owner, const struct tar_file *file)
 	struct comparing *comparing = owner;
 
 	if (!bundle_find(comparing->new, file->name).text)
-		compare_texts(comparing, file->name,
-			      (struct difference_text){file->data, file->bytes},
-			      (struct difference_text){0});
+		comparing->count +=
+			compare_texts(comparing->to, file->name,
+				      (struct span){file->data, file->bytes}, (struct span){0});
 	return 0;
 }
 
@@ -85,12 +76,9 @@ size_t compare_bundles(FILE *to, const struct bundle *old, const struct bundle *
 	return comparing.count;
 }
 
-size_t compare_cluster_files(FILE *to, struct difference_text old, struct difference_text new)
+size_t compare_cluster_files(FILE *to, struct span old, struct span new)
 {
-	struct comparing comparing = {.to = to};
-
-	compare_texts(&comparing, "cluster.conf", old, new);
-	return comparing.count;
+	return compare_texts(to, "cluster.conf", old, new);
 }
 
 void compare_show(const char *text)

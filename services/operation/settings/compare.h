@@ -8,7 +8,7 @@
 
 /* Both print the differences, unless `to` is NULL, and return their number. */
 size_t compare_bundles(FILE *to, const struct bundle *old, const struct bundle *new);
-size_t compare_cluster_files(FILE *to, struct difference_text old, struct difference_text new);
+size_t compare_cluster_files(FILE *to, struct span old, struct span new);
 /* Adds what they have printed to the command's output. */
 void compare_show(const char *text);
 

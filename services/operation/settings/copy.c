@@ -12,7 +12,7 @@
 
 static struct config_report ignored; /* the parser of the cluster file reports errors */
 
-static const char *version_of(struct difference_text file, char version[VERSION_DIGITS + 1])
+static const char *version_of(struct span file, char version[VERSION_DIGITS + 1])
 {
 	uint8_t hash[crypto_hash_sha256_BYTES];
 	crypto_hash_sha256_state state;
@@ -33,40 +33,40 @@ static const char *version_of(struct difference_text file, char version[VERSION_
 }
 
 /* Removes the first line from `rest`, and returns it with its newline. */
-static struct difference_text take_line(struct difference_text *rest)
+static struct span take_line(struct span *rest)
 {
 	const char *start = rest->text, *newline = memchr(start, '\n', rest->size);
 	const size_t size = newline ? (size_t)(newline - start) + 1 : rest->size;
 
-	*rest = (struct difference_text){start + size, rest->size - size};
-	return (struct difference_text){start, size};
+	*rest = (struct span){start + size, rest->size - size};
+	return (struct span){start, size};
 }
 
-static bool take_prefix(struct difference_text *line, const char *prefix)
+static bool take_prefix(struct span *line, const char *prefix)
 {
 	const size_t length = strlen(prefix);
 
 	if (line->size < length || memcmp(line->text, prefix, length) != 0)
 		return false;
-	*line = (struct difference_text){line->text + length, line->size - length};
+	*line = (struct span){line->text + length, line->size - length};
 	return true;
 }
 
-static bool take_mark(struct difference_text *line)
+static bool take_mark(struct span *line)
 {
 	return take_prefix(line, MARK) || take_prefix(line, BYTE_ORDER_MARK MARK);
 }
 
-void copy_print_unmarked(FILE *to, struct difference_text copy)
+void copy_print_unmarked(FILE *to, struct span copy)
 {
 	while (copy.size > 0) {
-		struct difference_text line = take_line(&copy);
+		struct span line = take_line(&copy);
 		if (!take_mark(&line))
 			fwrite(line.text, 1, line.size, to);
 	}
 }
 
-void copy_print(FILE *to, struct difference_text file)
+void copy_print(FILE *to, struct span file)
 {
 	char version[VERSION_DIGITS + 1];
 
@@ -74,7 +74,7 @@ void copy_print(FILE *to, struct difference_text file)
 	copy_print_unmarked(to, file);
 }
 
-void copy_print_redacted(FILE *to, struct difference_text file, bool (*is_secret)(const char *key))
+void copy_print_redacted(FILE *to, struct span file, bool (*is_secret)(const char *key))
 {
 	struct arena arena = {0};
 	struct lines lines;
@@ -92,12 +92,12 @@ void copy_print_redacted(FILE *to, struct difference_text file, bool (*is_secret
 	arena_free(&arena);
 }
 
-enum copy_state copy_state(struct difference_text copy, struct difference_text present)
+enum copy_state copy_state(struct span copy, struct span present)
 {
 	char version[VERSION_DIGITS + 1];
 
 	while (copy.size > 0) {
-		struct difference_text line = take_line(&copy);
+		struct span line = take_line(&copy);
 		if (!take_mark(&line))
 			continue;
 		if (take_prefix(&line, REDACTED))

@@ -8,14 +8,14 @@
 
 #include <stdio.h>
 
-#include "src/syntax/difference.h"
+#include "src/clusterfile/document.h"
 
 enum copy_state { COPY_UNMARKED, COPY_CURRENT, COPY_OUTDATED, COPY_REDACTED };
 
-void copy_print(FILE *to, struct difference_text file);
+void copy_print(FILE *to, struct span file);
 /* Without comments, and without the keys that only an admin may see. */
-void copy_print_redacted(FILE *to, struct difference_text file, bool (*is_secret)(const char *key));
-void copy_print_unmarked(FILE *to, struct difference_text copy);
-enum copy_state copy_state(struct difference_text copy, struct difference_text present);
+void copy_print_redacted(FILE *to, struct span file, bool (*is_secret)(const char *key));
+void copy_print_unmarked(FILE *to, struct span copy);
+enum copy_state copy_state(struct span copy, struct span present);
 
 #endif

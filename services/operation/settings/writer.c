@@ -122,8 +122,8 @@ static const char *find_old_data(struct writer *writer, const struct cluster *ol
 static const char *ask_features(struct writer *writer, const struct bundle *bundle, bool warn)
 {
 	static struct config_report ignored; /* the nodes report errors */
-	const struct difference_text old = bundle_cluster_file(&writer->present->bundle),
-				     new = bundle_cluster_file(bundle);
+	const struct span old = bundle_cluster_file(&writer->present->bundle),
+			  new = bundle_cluster_file(bundle);
 	const struct cluster *a =
 		old.text ? cluster_parse(&writer->arena, "", old.text, old.size, &ignored) : NULL;
 	const struct cluster *b = new.text ? cluster_parse(&writer->arena, "cluster.conf", new.text,

@@ -4,8 +4,8 @@
 #include <strings.h>
 
 #include "src/base/log.h"
+#include "src/clusterfile/document.h"
 #include "src/clusterfile/sections.h"
-#include "src/syntax/lines.h"
 
 static const char *allocated(const char *text)
 {
@@ -103,6 +103,11 @@ static bool is_port_taken(const struct cluster *cluster, uint16_t port)
 	return port == cluster->gossip_port;
 }
 
+static struct part *read_file(struct arena *arena, const char *text)
+{
+	return document_read(arena, NULL, "", (struct span){text, strlen(text)});
+}
+
 const char *site_edit_add(struct arena *arena, const char *text, const struct cluster *cluster,
 			  const struct new_site *site)
 {
@@ -127,110 +132,57 @@ const char *site_edit_add(struct arena *arena, const char *text, const struct cl
 	for (size_t i = 0; section && i < site->settings; i++)
 		if (!omits_usual(site, site->setting[i]))
 			section = with_line(arena, section, site->setting[i]);
-	return section ? allocated(arena_printf(arena, "%s%s", text, section)) : NULL;
+	struct part *file = section ? read_file(arena, text) : NULL;
+	if (!file)
+		return NULL;
+	document_add(arena, file, section);
+	return document_text(arena, file);
 }
 
-static bool is_section_of(const struct line *line, const char *name)
+static struct part *find(const struct part *file, const char *name)
 {
-	char found[NAME_BYTES];
+	struct part *section = file ? document_site(file, name) : NULL;
 
-	return line->kind == LINE_SECTION &&
-	       (strcmp(line->key, "site") == 0 || strcmp(line->key, "share") == 0) &&
-	       site_name(line->value, found) && strcmp(found, name) == 0;
-}
-
-/* A cluster file in parts. */
-struct section {
-	const char *before, *header, *keys, *after;
-};
-
-static size_t line_start(const struct lines *lines, int number)
-{
-	size_t at = 0;
-
-	while (number > 1)
-		number -= lines->text[at++] == '\n';
-	return at;
-}
-
-/* The text from *at to `end`, where *at is afterwards. */
-static const char *take(const struct lines *lines, size_t *at, size_t end)
-{
-	const size_t start = *at;
-
-	*at = end < lines->size ? end : lines->size;
-	return allocated(arena_strndup(lines->arena, lines->text + start, *at - start));
-}
-
-static bool is_listed(const char *list, const char *key)
-{
-	for (const char *at = list; (at = strstr(at, key)); at++)
-		if ((at == list || at[-1] == ' ') && strcspn(at, " ") == strlen(key))
-			return true;
-	return false;
-}
-
-static bool split(struct arena *arena, const char *text, const char *name, const char *dropped,
-		  struct section *section)
-{
-	static struct config_report ignored;
-	struct lines lines;
-	struct line line;
-	bool found = false;
-	size_t at = 0;
-
-	if (lines_init(&lines, arena, &ignored, "cluster.conf", text, strlen(text)))
-		while (!found && lines_next(&lines, &line))
-			found = is_section_of(&line, name);
-	if (!found) {
+	if (!section)
 		log_warnx("there is no site %s; `supervisor site list` shows them", name);
-		return false;
-	}
-	section->before = take(&lines, &at, line_start(&lines, line.number));
-	section->header = take(&lines, &at, lines.at);
-	section->keys = "";
-	while (lines_next(&lines, &line) && line.kind == LINE_PAIR) {
-		const char *comments = take(&lines, &at, line_start(&lines, line.number));
-		const char *pair = take(&lines, &at, lines.at);
-		const bool kept = !is_listed(dropped, line.key);
-		section->keys = allocated(
-			arena_printf(arena, "%s%s%s%s", section->keys, comments, kept ? pair : "",
-				     kept && lines.text[at - 1] != '\n' ? "\n" : ""));
-	}
-	section->after = take(&lines, &at, lines.size);
-	return true;
+	return section;
 }
 
 const char *site_edit_remove(struct arena *arena, const char *text, const char *name)
 {
-	struct section s;
+	struct part *file = read_file(arena, text), *section = find(file, name);
 
-	if (!split(arena, text, name, "", &s))
+	if (!section)
 		return NULL;
-	const int length = (int)strlen(s.before);
-	const bool empty_line = length > 1 && s.before[length - 2] == '\n';
-	return allocated(arena_printf(arena, "%.*s%s", length - empty_line, s.before, s.after));
+	document_remove(arena, section);
+	return document_text(arena, file);
 }
 
 const char *site_edit_keys(struct arena *arena, const char *text, const char *name,
 			   const char *dropped)
 {
-	struct section s;
+	struct part *section = find(read_file(arena, text), name);
 
-	return split(arena, text, name, dropped, &s) ? s.keys : NULL;
+	if (!section)
+		return NULL;
+	section->comments = section->text = "";
+	document_drop(section, dropped);
+	return document_text(arena, section);
 }
 
 const char *site_edit_change(struct arena *arena, const char *text, const char *name,
 			     const char *host, const char *dropped, const char *added)
 {
-	struct section s;
+	[[gnu::cleanup(arena_free)]] struct arena tree = {0}; /* a caller may change many sites */
+	struct part *file = read_file(&tree, text), *section = find(file, name);
 
-	if (!split(arena, text, name, dropped, &s))
+	if (!section)
 		return NULL;
 	if (host)
-		s.header = allocated(arena_printf(arena, "[site %s]\n", host));
-	return allocated(
-		arena_printf(arena, "%s%s%s%s%s", s.before, s.header, s.keys, added, s.after));
+		section->text = allocated(arena_printf(arena, "[site %s]\n", host));
+	document_drop(section, dropped);
+	document_add(arena, section, added);
+	return document_text(arena, file);
 }
 
 /* The parser would not see a mistyped key that is only removed. */
