@@ -118,7 +118,7 @@ def test_a_repeated_command_does_no_harm(w):
 def test_a_copy_is_merged_and_only_real_conflicts_are_refused(w):
     copy = w.config()
     w.run("site", "set", "a.example", "workers=3")
-    w.run("site", "add", "d.example")
+    w.run("site", "add", "d.example", "htaccess=no")  # with Apache, the parser would refuse a shared user first
     w.run("site", "remove", "c.example")
     before = w.config()
     user = model_of(before)["d.example"]["user"]
