@@ -113,6 +113,7 @@ static void a_site_that_waits_for_what_all_share_is_not_blamed(void **state)
 	assert_int_equal(hang(TASK("nfsd/8", JOURNAL) TASK("nfsd/8", OWN_LOCK)), 0);
 	assert_int_equal(hang(TASK("nfsd/8", PEER)), 0);
 	assert_int_equal(hang(TASK("nfsd/8", DISK)), 0);
+	assert_int_equal(hang(TASK("nfsd/8", DISK) TASK("nfsd/8", IN("nfsd4_close"))), 0);
 }
 
 static void a_spinning_thread_is_the_cause_and_a_passing_wait_is_none(void **state)

@@ -2,6 +2,8 @@
 
 import os
 import pathlib
+import re
+import struct
 import subprocess
 import sys
 import types
@@ -14,6 +16,7 @@ sys.path.insert(0, str(TOP / "image"))
 import bake  # noqa: E402
 from baking import BakeError, ocfs2  # noqa: E402
 from baking.archive import Archive, is_older  # noqa: E402
+from baking.debs import package_list  # noqa: E402
 
 CACHE = pathlib.Path(os.environ.get("CACHE", TOP / ".cache"))
 OLDER = types.SimpleNamespace(older_kernel=True)
@@ -99,3 +102,30 @@ def test_the_fix_applies_to_every_source_that_the_archive_holds(tmp_path):
 def test_each_patch_names_a_test_that_exists(patch):
     path, _, name = pathlib.Path(patch).read_text().partition("\n---\nTest: ")[2].split()[0].partition("::")
     assert f"def {name}" in (TOP / path).read_text()
+
+
+def output(*words, data=None):
+    return subprocess.run(words, input=data, capture_output=True, check=True).stdout
+
+
+def test_the_kernel_has_the_functions_and_the_lines_by_which_a_site_is_blamed(tmp_path):
+    """A wait that was renamed or inlined would look like work, and a site that only waits would be suspended."""
+    options = types.SimpleNamespace(update=False, older_kernel=False)
+    _, _, modules, vmlinuz = bake.kernel_with_ocfs2(str(CACHE), package_list(TOP / "image/packages"), options)
+    boot = pathlib.Path(vmlinuz).read_bytes()
+    offset, length = struct.unpack_from("<II", boot, 0x248)  # Documentation/arch/x86/boot.rst; the payload ends with its size
+    kernel = output("zstd", "-d", data=boot[(boot[0x1f1] + 1) * 512 + offset:][:length - 4])
+    (tmp_path / "vmlinux").write_bytes(kernel)
+    # Debian's kernel has no symbol table. Its type information names each function that has code of its own.
+    output("objcopy", f"--dump-section=.BTF={tmp_path}/btf", tmp_path / "vmlinux", tmp_path / "copy")
+    btf = (tmp_path / "btf").read_bytes()
+    header, _, _, strings = struct.unpack_from("<IIII", btf, 4)
+    names = btf[header + strings:].decode().split("\0")
+    for name in (*ocfs2.PATCHES, "sunrpc"):
+        (tmp_path / "module").write_bytes(modules.read(name))
+        names += re.findall(r" [tT] (\w+)", output("nm", tmp_path / "module").decode())
+    frames = re.findall(r'\{" ([\w+]+)", ', (TOP / "services/nfs/nfsd/culprit.c").read_text())
+    assert len(frames) > 30 and [frame for frame in frames if not any(f"{name}+".startswith(frame) for name in names)] == []
+    lines = ["Oops: %s: %04lx [#%d]", "Kernel panic - ", "CPU: %d UID: %u PID: %d Comm: %", "task:%-15.15s state:", " pid:%",
+             "%s <%s>\n", "%s </%s>\n", "TASK\0", "IRQ\0", "NMI\0", "#MC\0", "%s %s%pBb\n"]
+    assert [line for line in lines if line.encode() not in kernel] == []

@@ -14,7 +14,7 @@ enum {
 	LENT = 8,   /* it does work that is not its request's */
 };
 
-/* The beginnings of the lines of a call trace, in Linux 6.12. */
+/* The beginnings of the lines of a call trace. tests/vm/test_kernels.py looks for each in the kernel. */
 static const struct {
 	const char *frame;
 	unsigned marks;
@@ -25,7 +25,7 @@ static const struct {
 	{" d_alloc_parallel", WAITS},
 	{" __wait_on_freeing_inode", WAITS},
 	{" nfsd4_cstate_assign_replay", WAITS},
-	{" move_to_close_lru", WAITS},
+	{" nfsd4_close+", WAITS}, /* in move_to_close_lru(), which is inlined */
 
 	{" io_schedule", WAITS | SHARED},
 	{" percpu_rwsem_wait", WAITS | SHARED},
@@ -41,7 +41,6 @@ static const struct {
 	{" ocfs2_drop_lock", WAITS | SHARED},
 	{" ocfs2_wait_for_recovery", WAITS | SHARED},
 	{" __cld_pipe_upcall", WAITS | SHARED},
-	{" cld_pipe_upcall", WAITS | SHARED},
 	{" svc_set_num_threads", WAITS | SHARED},
 
 	{" lock_rename", SHARED},
@@ -50,7 +49,6 @@ static const struct {
 	{" ocfs2_reserve_", SHARED},
 	{" ocfs2_get_system_file_inode", SHARED},
 	{" ocfs2_prepare_orphan_dir", SHARED},
-	{" ocfs2_delete_inode", SHARED},
 	{" ocfs2_evict_inode", SHARED},
 	{" ocfs2_remove_btree_range", SHARED},
 	{" ocfs2_flush_truncate_log", SHARED},
