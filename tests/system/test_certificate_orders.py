@@ -63,6 +63,9 @@ class Limits(Handler):
             return False
         self.world.orders.append((time.time(), sorted(names)))
         left = round(self.world.limit_ends - time.time())
+        if self.world.overloaded:
+            self.reply(503, b"<h1>Service Unavailable</h1>", [("Content-Type", "text/html"), ("Retry-After", left + 1)])
+            return True
         if len(names) > self.world.names_max:
             status, kind, detail = 400, "malformed", f"Order cannot contain more than {self.world.names_max} identifiers"
         elif left > 0 and any(name.endswith(self.world.limited) for name in names):
@@ -101,6 +104,7 @@ class World:
         self.fetched: list[str] = []
         self.redirects: dict[str, str] = {}
         self.limited, self.limit_ends, self.names_max, self.window = "", 0.0, 100, 0.0
+        self.overloaded = False
         services = {"lighttpd": shipped("lighttpd"), "https": of("https", "https"),
                     "certificates": of("certificates", "certificates").replace("shared /data/", "alone /srv/").replace("/data/", "/srv/"),
                     **dict.fromkeys(("php-cgi@", "network", "access-log@", "https-store", "share-dirs"), NOTHING)}
@@ -338,6 +342,16 @@ def test_a_limit_of_the_account_pauses_all_and_one_of_names_is_learnt(tmp_path: 
         change_cluster(world.s, b="\n".join(f"names = n{i}.example" for i in range(99)))
         checked = world.s.ctl("check", world.s.config)
         assert "101 host names" in checked.stdout + checked.stderr
+
+
+def test_an_overloaded_authority_is_left_alone_as_long_as_it_says(tmp_path: Path) -> None:
+    """It sends no problem document, so the status and the header must be found in uacme's messages."""
+    with hosting(tmp_path) as world:
+        world.move("a.example")
+        world.overloaded, world.limit_ends = True, time.time() + 5000
+        world.begin()
+        wait_for("the time of Retry-After", lambda: abs(world.show("a.example")["next"].get("at", 0) - world.limit_ends) < 300, PATIENCE_S)
+        assert len(world.orders) == 1
 
 
 def test_the_authority_can_ask_for_an_early_renewal(tmp_path: Path) -> None:

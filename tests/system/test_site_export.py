@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import stat
 import subprocess
 import threading
 
@@ -11,6 +12,7 @@ import pytest
 
 from process_cluster import pytestmark  # noqa: F401
 from supervised import wait_for
+from test_create import client  # noqa: F401
 from two_clusters import two_clusters
 
 import cpanel
@@ -113,6 +115,28 @@ def test_a_site_that_writes_or_is_suspended_is_exported(pair):
         writer.join()
     one.do("data1", "suspend", SITE, "--yes")
     assert "suspended = yes" in one.type(f"supervisor -H one site export {SITE} | tar -xzO {SITE}.export/site.conf")
+
+
+@pytest.mark.parametrize("size", [0, 5 << 20], ids=["shrinks", "grows"])
+def test_the_client_knows_what_the_tar_of_the_nodes_says_of_a_changing_site(pair, client, size):
+    """tar has the same exit code for a file that is gone and for one that it cannot read."""
+    one, _ = pair
+    folder = one.data / SITE / "busy"
+    one.put(SITE, {"busy/big": "x" * (4 << 20), "busy/file": ""})
+    os.mknod(folder / "socket", stat.S_IFSOCK)
+    (folder / "loop").symlink_to("loop")
+    with subprocess.Popen(one.inside("data1", "/init", "files", "tar", SITE, "--listed"),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as tar:
+        tar.stdin.write(b"".join(b"./busy/%s\0" % name for name in b"big gone file/below socket loop/below".split()))
+        tar.stdin.close()
+        tar.stdout.read(4096)  # the full pipe holds it within the big file
+        os.truncate(folder / "big", size)
+        tar.stdout.read()
+        lines = tar.stderr.read().decode().splitlines()
+    shutil.rmtree(folder)
+    assert [name for line in lines for name in re.findall(r"busy/(\w+)", line)] == ["big", "gone", "file", "socket", "loop"]
+    assert [line for line in lines if not client.live.CHANGED.fullmatch(line)] == [line for line in lines if "busy/loop" in line]
+    assert [line for line in lines if client.live.TORN.search(line)] == lines[:1]
 
 
 def test_an_export_that_misses_files_fails_and_has_no_end(pair):
