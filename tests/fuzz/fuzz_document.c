@@ -34,6 +34,18 @@ static void edit(struct span text)
 	assert(document_difference(NULL, text, span_of(document_text(&arena, file))) == 1);
 }
 
+/* Such a file must not crash anything, but which of the two is whose partner is left open. */
+static bool has_a_section_twice(struct span text)
+{
+	const struct part *file = document_read(&arena, NULL, "", text);
+
+	for (size_t i = 0; file && i < file->count; i++)
+		for (size_t k = 0; k < i; k++)
+			if (strcmp(file->part[i].id, file->part[k].id) == 0)
+				return true;
+	return false;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -41,14 +53,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct config_report report;
 	struct span rest = {size ? (const char *)data : "", size};
 	const struct span base = take(&rest), mine = take(&rest), theirs = take(&rest);
+	const bool twice = has_a_section_twice(base) || has_a_section_twice(mine) ||
+			   has_a_section_twice(theirs);
 
 	edit(base);
-	assert(document_difference(NULL, base, mine) == document_difference(NULL, mine, base));
+	assert(document_difference(NULL, base, mine) == document_difference(NULL, mine, base) ||
+	       twice);
 	report.count = report.seen = 0;
 	const char *merged = document_merge(&arena, &report, base, mine, theirs);
 	assert((merged != NULL) == (report.seen == 0));
 	merged = document_merge(&arena, &report, base, base, theirs);
-	assert(!merged || document_difference(NULL, span_of(merged), theirs) == 0);
+	assert(!merged || document_difference(NULL, span_of(merged), theirs) == 0 || twice);
 	arena_free(&arena);
 	return 0;
 }
