@@ -12,11 +12,13 @@ import os
 import pathlib
 import re
 import statistics
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 
 os.environ["DEMO_PHP_MEMORY"] = "2048"
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tests/helpers"))
 
 import one_server  # noqa: E402
 import waking  # noqa: E402

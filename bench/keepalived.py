@@ -25,7 +25,7 @@ sys.path[:0] = [str(TOP / "tests" / "system"), str(TOP / "tests" / "helpers")]
 os.environ.setdefault("SUPERVISOR_BIN", os.path.join(os.environ.get("BUILD", TOP / "build"), "supervisor"))
 
 from network import Network  # noqa: E402
-import test_web_address as ours  # noqa: E402
+import web_cluster as ours  # noqa: E402
 
 ADDRESS = "10.99.250.1"
 CONFIG = """

@@ -175,11 +175,17 @@ def tests_have_subjects():
     return subjects.faults(read(subjects.PAGE), [name for name in listed if (TOP / name).is_file()])
 
 
+def fixtures_are_in_helpers():
+    for path in [*sources("tests/**/*.py"), *sources("bench/*.py")]:
+        yield from (f"{path}: imports {name}; move what they share to tests/helpers/"
+                    for name in re.findall(r"(?m)^\s*(?:from|import) (test_\w+)", read(path)))
+
+
 def main():
     build = pathlib.Path(sys.argv[1])
     findings = [*keys_are_in_manual(build, sys.argv[2:] == ["--write"]), *variables_are_in_manual(), *verbs_are_in_manual(build),
                 *includes_go_down(), *groups_include_one_way(), *features_form_no_cycle(), *features_are_listed(), *init_links_alone(build),
-                *client_imports_go_down(), *tests_have_subjects()]
+                *client_imports_go_down(), *tests_have_subjects(), *fixtures_are_in_helpers()]
     for finding in findings:
         print(finding)
     return bool(findings)

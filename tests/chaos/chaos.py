@@ -21,7 +21,7 @@ import sys
 import time
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path[:0] = [os.path.join(TOP, "tests", "vm"), os.path.dirname(os.path.abspath(__file__))]
+sys.path[:0] = [os.path.join(TOP, "tests", "vm"), os.path.join(TOP, "tests", "helpers"), os.path.dirname(os.path.abspath(__file__))]
 
 import clients as visitors  # noqa: E402
 import evidence  # noqa: E402

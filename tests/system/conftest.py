@@ -4,14 +4,19 @@ a file is made in one worker, which runs all tests of that file.
 
 import os
 import re
+import sys
 import zlib
 
 import pytest
 
 import unpacked
-from supervised import SANITIZED
+from supervised import SANITIZED, TOP
 
-SHARES_A_FIXTURE = 'from backup_cluster import|scope="module"|@both_ways|from test_web_server import .*site'
+HELPERS = os.path.join(TOP, "tests", "helpers")
+sys.path.append(HELPERS)
+pytest.register_assert_rewrite(*(name.removesuffix(".py") for name in os.listdir(HELPERS)))
+
+SHARES_A_FIXTURE = r'from (backup_cluster|dump_server) import|scope="module"|@both_ways|from (web|shell)_site import .*\bsite\b'
 
 
 @pytest.fixture(params=[os.geteuid() == 0] if SANITIZED else [False, True], ids=lambda inside: "namespace" if inside else "process")

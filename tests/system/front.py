@@ -14,13 +14,13 @@ import sys
 
 import pytest
 
-import test_web_server
+import web_site
+from sandboxed_site import ENTER, NOTHING
 from supervised import LIBC, Supervised, source_of
-from test_sandbox import ENTER, NOTHING
 from unpacked import PHP_VERSION
 
 CLONE_NEWNET = 0x40000000
-NODES = test_web_server.CLUSTER.partition("[share")[0]
+NODES = web_site.CLUSTER.partition("[share")[0]
 ELSEWHERE = ("network", "share@", "share-root@", "module@", "https-store", "hear-changes", "swap")
 SERVICES = ("log backends lighttpd wake php-cgi@%{shares} apache@%{shares.htaccess} warm-up@%{shares.warm-up} keep-warm@%{shares.warm-up} "
             "cron@%{shares.cron} command@%{shares}")
@@ -31,10 +31,10 @@ def sites(**keys):
     return NODES + "".join(f"[share {name}.example]\naddress = nfs\n{lines}\n" for name, lines in keys.items())
 
 
-class Front(test_web_server.Site):
+class Front(web_site.Site):
     port, front = 80, True
 
-    def __init__(self, cluster=test_web_server.CLUSTER, idle_stop="1h"):
+    def __init__(self, cluster=web_site.CLUSTER, idle_stop="1h"):
         self.top, self.users = f"php-version = {PHP_VERSION}\nidle-stop = {idle_stop}\nports = by-user\n", {}
         self.numbers, self.changed = itertools.count(1002), {}
         self.supervised = Supervised(dict.fromkeys(ELSEWHERE, NOTHING), SERVICES, namespace=True, extra=["--node=php1"])
@@ -90,7 +90,7 @@ class Front(test_web_server.Site):
             assert LIBC.setns(inside.fileno(), CLONE_NEWNET) == 0
             stack.callback(LIBC.setns, home.fileno(), CLONE_NEWNET)
             for name, user in self.users.items():
-                self.file(name, "index.php", test_web_server.TELL)
+                self.file(name, "index.php", web_site.TELL)
                 self.file(name, "name.txt", name)
                 shutil.rmtree(self.path(name, ".sessions"))
                 for folder in ("", ".sessions"):
@@ -108,4 +108,4 @@ class Front(test_web_server.Site):
             print(name, self.supervised.ctl("log", name, "-n", "8").stdout)
 
 
-both_ways = pytest.fixture(scope="module", params=[test_web_server.Site, Front], ids=["direct", "front"])
+both_ways = pytest.fixture(scope="module", params=[web_site.Site, Front], ids=["direct", "front"])

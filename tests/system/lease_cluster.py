@@ -15,7 +15,7 @@ import sys
 import time
 
 from supervised import TOP, Supervised, wait_for
-from test_members import keygen
+from three_nodes import keygen
 
 sys.path.insert(0, os.path.join(TOP, "tests", "helpers"))
 from network import Network  # noqa: E402
@@ -208,5 +208,3 @@ class Directory:
 
     def close(self):
         self.temporary.cleanup()
-
-

@@ -6,12 +6,12 @@ import time
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
-from test_resting_sites import services_of
+from web_site import services_of
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 
 
 @pytest.fixture(scope="module")

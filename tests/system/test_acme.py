@@ -5,11 +5,11 @@ import http.client
 import json
 import pathlib
 
+from https_site import authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, own_pair, secure_site, trusted_authority
+from network import Inside
 from outside import has_secret_key, intruder_got, put_intruder, whole_log
+from sandboxed_site import pytestmark  # noqa: F401
 from supervised import wait_for
-from test_https import (Inside, authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, own_pair, secure_site,
-                        trusted_authority)
-from test_sandbox import pytestmark  # noqa: F401
 
 BINDING_KEY = "c2VjcmV0LW9mLXRoZS1leHRlcm5hbC1hY2NvdW50LTAxMjM0NTY3ODk"
 

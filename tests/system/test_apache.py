@@ -1,10 +1,7 @@
 """`htaccess = yes`, with the real nginx, lighttpd, Apache and PHP. Nearly every site that moved in had to be edited."""
 
-import base64
 import concurrent.futures
-import hashlib
 import http.client
-import itertools
 import os
 import random
 import socket
@@ -12,21 +9,18 @@ import subprocess
 
 import pytest
 
+from apache_site import PASSWORDS, SCRIPT, YES, folder, get, put
+from cached_pages import PAGE, cached, result
 from front import Front, sites
 from outside import whole_log
 from supervised import BINARY, wait_for
-from test_page_cache import PAGE, cached, result
-from test_web_server import TELL, pytestmark  # noqa: F401
 from unpacked import PHP_VERSIONS
+from web_site import TELL, pytestmark  # noqa: F401
 
-YES = "htaccess = yes\n"
 SITES = {"a": YES + "closed = /closed *.sql\nno-php = /uploads\npassword = /team /.htpasswd\nlogin-limit = 20/1h", "b": "",
          "c": YES + "page-cache = 1h", "d": YES + "idle-stop = never\nroot = /public",
          "e": YES + "rewrite = front-controller\nno-php = /up", "f": YES + f"front-controllers = /shop/v2\nphp-version = {PHP_VERSIONS[0]}",
          "g": YES + "rewrite = front-controller\nrate-limit = *.php 3/1h\nupload = 1M\nphp = auto_prepend_file=/srv/g.example/waf.php"}
-SCRIPT = "<?php echo 'r', 'an';"
-PASSWORDS = "ann:{SHA}" + base64.b64encode(hashlib.sha1(b"secret").digest()).decode() + "\n"
-numbers = itertools.count()
 
 
 @pytest.fixture(scope="module")
@@ -35,25 +29,6 @@ def node():
     front.change("page-cache/page-cache", "%{address}:", "127.0.0.1:")
     with front:
         yield front
-
-
-def put(node, path, content, host="a.example"):
-    file = node.path(host) / path.lstrip("/")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_bytes(content.encode() if isinstance(content, str) else content)
-
-
-def folder(node, rules, files=(), host="a.example"):
-    """The path of a new one."""
-    path = f"/f{next(numbers)}"
-    for name, content in {".htaccess": rules, "a.txt": "text", "a.php": SCRIPT, **dict(files)}.items():
-        put(node, f"{path}/{name}", content, host)
-    return path
-
-
-def get(node, path, host="a.example", **how):
-    response = node.ask(path, host, **how)
-    return response.body.decode() if response.status == 200 else response.status
 
 
 def logs(node, service, text):

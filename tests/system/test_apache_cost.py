@@ -7,10 +7,10 @@ import statistics
 import time
 import zlib
 
+from apache_site import YES, get
 from front import Front, sites
 from supervised import wait_for
-from test_apache import YES, get
-from test_web_server import pytestmark  # noqa: F401
+from web_site import pytestmark  # noqa: F401
 
 PAGE, THREAD_KIB = 4096, 24  # a thread's kernel stack and task
 

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from test_check import BIN, directory  # noqa: F401 (a fixture)
+from checked_config import BIN, directory  # noqa: F401
 
 OPEN = "kind = oneshot\nstart = /bin/true\ncapabilities = all\nno-new-privileges = no\numask = 000\n"
 SHUT = """start = /bin/true

@@ -11,9 +11,9 @@ import time
 import types
 
 from backup_cluster import A, B, Hosting, pytestmark  # noqa: F401
+from installation_plan import client  # noqa: F401
 from process_cluster import OUTSIDE, peers
 from supervised import wait_for
-from test_create import client  # noqa: F401
 
 REPOSITORY = f"rest:http://{OUTSIDE}:8000/hosting"
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "B" * 43

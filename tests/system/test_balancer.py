@@ -9,22 +9,20 @@ import socket
 import ssl
 import struct
 import subprocess
-import sys
 
 import pytest
 
+import peers
+from firewalled_node import connects, inside_php_node
 from front import NODES, Front, sites
+from https_site import authority, change_cluster, needs_authority, secure_site, serial, trusted_authority
+from installation_plan import EXAMPLE, client, planned  # noqa: F401
+from network import Inside
 from outside import whole_log
+from site_owners import Customers, needs_ssh
 from supervised import BINARY, TOP, wait_for
-from test_create import EXAMPLE, client, planned  # noqa: F401
-from test_firewall import connects, inside_php_node
-from test_https import Inside, authority, change_cluster, needs_authority, secure_site, serial, trusted_authority
-from test_network import Namespace
-from test_transfer import Customers, needs_ssh
-from test_web_server import TELL, pytestmark  # noqa: F401
-
-sys.path.append(f"{TOP}/tests/helpers")
-import peers  # noqa: E402
+from veth_namespace import Namespace
+from web_site import TELL, pytestmark  # noqa: F401
 
 BALANCER, CDN, STRANGER = "127.0.0.8", "127.0.0.30", "127.0.0.40"
 TOP_LINES = f"proxy-protocol-from = {BALANCER} 192.0.2.0/24\ntrusted-proxy = {CDN}\nclient-requests = 8\n"

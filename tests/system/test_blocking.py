@@ -8,7 +8,7 @@ import pytest
 
 from front import Front, sites
 from supervised import BINARY, wait_for
-from test_web_server import pytestmark  # noqa: F401
+from web_site import pytestmark  # noqa: F401
 
 HOSTILE = "x\\$1;}.*{"
 IN_FILE = HOSTILE.replace("{", "{{").replace("}", "}}")  # Front formats the file

@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 
-from test_create import BINARY, EXAMPLE, client, planned, refusal  # noqa: F401
-from test_network import Namespace, pytestmark  # noqa: F401
+from installation_plan import EXAMPLE, client, planned, refusal  # noqa: F401
+from supervised import BINARY
+from veth_namespace import Namespace, pytestmark  # noqa: F401
 
 PUBLIC, PRIVATE = "52:54:00:00:00:01", "52:54:00:00:00:02"
 # As at Linode, DigitalOcean and Hetzner's dedicated servers, all at once.

@@ -17,11 +17,11 @@ from typing import Any
 
 import pytest
 
+from https_site import authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, of, own_pair, trusted_authority
+from network import Inside
 from outside import whole_log
+from sandboxed_site import NOTHING, Site, pytestmark as needs_namespaces, shipped
 from supervised import wait_for
-from test_https import Inside, authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, of, own_pair, trusted_authority
-from test_sandbox import NOTHING, Site, shipped
-from test_sandbox import pytestmark as needs_namespaces
 
 pytestmark = [*needs_namespaces, needs_tls, needs_authority]
 

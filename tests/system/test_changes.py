@@ -13,7 +13,7 @@ import subprocess
 import pytest
 
 from supervised import BINARY, SANITIZED, wait_for
-from test_members import keygen
+from three_nodes import keygen
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root is told of all changes, and mounts")
 

@@ -9,7 +9,7 @@ import pytest
 
 from front import both_ways
 from supervised import wait_for
-from test_web_server import CLUSTER, pytestmark  # noqa: F401
+from web_site import CLUSTER, pytestmark  # noqa: F401
 
 LIMIT = 12
 HOSTS = [f"{name}.example" for name in "acd"]

@@ -2,9 +2,9 @@
 
 import pytest
 
+from https_site import change_cluster
+from sandboxed_site import NOTHING, Site, pytestmark, shipped  # noqa: F401
 from supervised import SANITIZED, TOP, wait_for
-from test_https import change_cluster
-from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: F401
 
 
 def harmless(name):

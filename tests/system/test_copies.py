@@ -14,12 +14,11 @@ import threading
 
 import pytest
 
-from process_cluster import OUTSIDE, peers, pytestmark  # noqa: F401
-from supervised import wait_for
-from test_tutorial import Installed
-
 import cpanel
 import zone
+from installed_cluster import Installed
+from process_cluster import OUTSIDE, peers, pytestmark  # noqa: F401
+from supervised import wait_for
 
 ZONE_SERVER, OLD_HOST = "203.0.113.53", "203.0.113.80"
 RESOLVER = 'r=.$(realpath -m /etc/resolv.conf); [ -e $r ] || install -D /dev/null $r; mount --bind "$top/resolv.conf" $r\n'

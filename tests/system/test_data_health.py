@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from supervised import SANITIZED, Supervised, shipped_service, wait_for
-from test_members import keygen
+from three_nodes import keygen
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="only root mounts; its cage is that of the product")
 

@@ -15,8 +15,8 @@ import pytest
 
 from lease_cluster import LeaseCluster
 from supervised import DEADLINE_S, SANITIZED, Hung, wait_for
-from test_members import keygen
-from test_web_address import shipped
+from three_nodes import keygen
+from web_cluster import shipped
 
 pytestmark = [
     pytest.mark.timed("real leases"),

@@ -10,13 +10,12 @@ import subprocess
 
 import pytest
 
+from damaged_tables import PAGE, ROWS, damage_rows, overwrite
+from database_server import SOCKET, pytestmark  # noqa: F401
+from limited_server import GOOD, Server
 from supervised import BINARY, LIBC, wait_for
-from test_database import SOCKET, pytestmark  # noqa: F401
-from test_database_limits import GOOD, Server
 
 BAD = "b.example"
-PAGE = 16384
-ROWS = "(id INT PRIMARY KEY, word VARCHAR(500), KEY (word(9))) {} SELECT seq AS id, REPEAT(MD5(seq), 9) AS word FROM seq_1_to_300"
 # DAMAGE_SEEDS="0 500" tries more.
 SEEDS = range(*map(int, os.environ.get("DAMAGE_SEEDS", "0 6").split()))
 
@@ -117,18 +116,6 @@ def node_with_a_dump(shared_node):
     node.dump = node.database("dump", BAD).stdout
     yield node
     print("\n".join(line[:200] for line in node.log("server").splitlines() if "[Note]" not in line)[-5000:])
-
-
-def overwrite(path, offset, data):
-    with open(path, "r+b") as file:
-        file.seek(offset)
-        file.write(data)
-
-
-def damage_rows(path):
-    """One sector of each page with rows or keys."""
-    for page in range(3, path.stat().st_size // PAGE):
-        overwrite(path, page * PAGE + 512, b"\xa5" * 512)
 
 
 def load_and_check(node):

@@ -8,8 +8,9 @@ import subprocess
 import pytest
 
 import random_tables
+from database_server import pytestmark  # noqa: F401
+from dump_server import A, B, NAMES, ROOT, as_page, as_root, empty_databases, inside, load, one_server  # noqa: F401
 from supervised import BINARY, wait_for
-from test_database_dumps import A, B, NAMES, ROOT, as_page, as_root, empty_databases, inside, load, one_server, pytestmark  # noqa: F401
 
 SEEDS = range(*map(int, os.environ.get("TABLE_SEEDS", "0 3").split()))
 

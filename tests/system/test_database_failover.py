@@ -5,8 +5,8 @@ import signal
 import subprocess
 
 from backup_cluster import A, B, h, pytestmark  # noqa: F401
+from damaged_tables import PAGE, ROWS, damage_rows, overwrite
 from supervised import LIBC, wait_for
-from test_database_damage import PAGE, ROWS, damage_rows, overwrite
 
 
 def server_of(h):

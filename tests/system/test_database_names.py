@@ -5,8 +5,8 @@ import pathlib
 
 import pytest
 
+from database_server import SOCKET, Databases, pytestmark  # noqa: F401
 from supervised import wait_for
-from test_database import SOCKET, Databases, pytestmark  # noqa: F401
 
 OLD, NEW, SIMILAR, RESERVED = "a.example", "wiki.example", "wikixexample", "mysql"
 USER = 1003

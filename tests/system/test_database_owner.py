@@ -11,14 +11,14 @@ import threading
 
 import pytest
 
-import test_sandbox
+import sandboxed_site
+from database_server import CLUSTER, SOCKET, Databases, password
+from https_site import of
 from random_tables import UNREPEATABLE
+from site_owners import Customers, needs_ssh
 from supervised import BINARY, wait_for
-from test_database import CLUSTER, SOCKET, Databases, password
-from test_https import of
-from test_transfer import Customers, needs_ssh
 
-pytestmark = [needs_ssh, *test_sandbox.pytestmark]
+pytestmark = [needs_ssh, *sandboxed_site.pytestmark]
 
 SITE, NAME = "b.example", "b_example"
 LIVE = f"(DATABASE() = '{NAME}')"

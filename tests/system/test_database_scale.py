@@ -7,9 +7,9 @@ import re
 
 import pytest
 
+from database_server import pytestmark  # noqa: F401
+from limited_server import GOOD, OLD, Server
 from supervised import LIBC, wait_for
-from test_database import pytestmark  # noqa: F401
-from test_database_limits import GOOD, OLD, Server
 
 IN_OPEN = 0x20
 

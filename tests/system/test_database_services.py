@@ -7,8 +7,8 @@ import re
 
 import pytest
 
+from sandboxed_site import FASTCGI_CLIENT, NOTHING, Site, needs_web, pytestmark, shipped, without  # noqa: F401
 from supervised import SANITIZED, TOP, wait_for
-from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, needs_web, pytestmark, shipped, without  # noqa: F401
 
 PLACE = "/mnt/place"
 # The services of a data node run on the php node here, and it has no leases.

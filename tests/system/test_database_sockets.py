@@ -1,14 +1,12 @@
 """A page that connects to the database server again and again, and never logs in, could take all of the server's connections."""
 
 import socket
-import sys
 
 import pytest
 
-sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
-from network import Inside  # noqa: E402
-from supervised import SANITIZED  # noqa: E402
-from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
+from network import Inside
+from sandboxed_site import NOTHING, Site, pytestmark, shipped  # noqa: F401
+from supervised import SANITIZED
 
 FLOOD = """<?php
 function flood(string $address): array

@@ -11,10 +11,10 @@ import pytest
 
 import lease_cluster
 import random_tables
+from database_server import CLUSTER
+from sandboxed_site import NOTHING, without
 from supervised import BINARY, DEADLINE_S, SANITIZED, TOP, Supervised, shipped_service, wait_for
-from test_database import CLUSTER
-from test_members import keygen
-from test_sandbox import NOTHING, without
+from three_nodes import keygen
 from unpacked import CACHE, Debs, needs_programs
 
 pytestmark = [needs_programs, pytest.mark.skipif(SANITIZED, reason="its filter holds no calls of a sanitizer")]

@@ -11,8 +11,8 @@ import subprocess
 
 import pytest
 
+from sandboxed_site import Site, cage_of, pytestmark, site, without  # noqa: F401
 from supervised import TOP, wait_for
-from test_sandbox import Site, cage_of, pytestmark, site, without  # noqa: F401
 from unpacked import LIGHTTPD, PHP
 
 SECURITY = os.path.join(TOP, "tests/system/ESCAPES.md")

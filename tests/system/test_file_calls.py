@@ -8,7 +8,8 @@ import os
 
 import pytest
 
-from test_shell import pytestmark, site, ssh, top  # noqa: F401
+from shell_site import site, ssh, top  # noqa: F401
+from site_owners import pytestmark  # noqa: F401
 
 CONTENT = os.urandom(5000) + bytes(300_000) + os.urandom(70_001)
 # copy_file_range, fallocate in two modes, FICLONE, fsetxattr and mknod. The shell has the programs of the host here.

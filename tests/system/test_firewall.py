@@ -1,35 +1,14 @@
 """Nodes keep a provider's private card, so a hacked site could reach servers that trust that network."""
 
 import contextlib
-import os
 import re
 import socket
 import subprocess
-import sys
 
 import pytest
 
-from supervised import Supervised, wait_for
-from test_create import EXAMPLE, client, planned  # noqa: F401
-from test_https import Inside
-from test_sandbox import ENTER, NOTHING
-
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
-
-
-@contextlib.contextmanager
-def inside_php_node(text):
-    """In a network namespace without a way out."""
-    node = Supervised({"module@": NOTHING}, "firewall", namespace=True, extra=["--node=php1"], files={"cluster.conf": text})
-    os.mkdir(node.path("stage"))
-    node.prefix = ["--net", "--mount", sys.executable, "-c", ENTER, node.path("stage")]
-    with node, Inside(f"/proc/{node.main_pid()}/ns/net"):
-        wait_for("the rules", lambda: b"chain sites" in subprocess.check_output(["nft", "list", "ruleset"]))
-        yield
-
-
-def connects(user, address, port):
-    return subprocess.run(["bash", "-c", f": </dev/tcp/{address}/{port}"], user=user, check=False).returncode == 0
+from firewalled_node import connects, inside_php_node, pytestmark  # noqa: F401
+from installation_plan import EXAMPLE, client, planned  # noqa: F401
 
 
 @pytest.mark.parametrize("is_open", [False, True])

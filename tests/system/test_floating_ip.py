@@ -8,13 +8,12 @@ import threading
 
 import pytest
 
+import hetzner
+from https_site import of, own_pair
 from lease_cluster import LeaseCluster
+from sandboxed_site import NOTHING
 from supervised import BINARY, SANITIZED, TOP, wait_for
-from test_https import of, own_pair
-from test_sandbox import NOTHING
 from unpacked import needs_programs
-
-import hetzner  # lease_cluster has added its folder
 
 pytestmark = [needs_programs, pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="needs root, and the shipped program in its sandbox")]
 

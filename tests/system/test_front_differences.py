@@ -16,12 +16,12 @@ import urllib.parse
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
 from unpacked import PHP_VERSION
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 KINDS = {"a": "idle-stop = never", "b": "", "c": "page-cache = 1h"}
 HOSTS = [f"{name}.example" for name in KINDS]
 PLAIN_PORT = 8080

@@ -9,11 +9,11 @@ import subprocess
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import children_of_all, wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 HEADERS, SETTINGS, END_STREAM, END_HEADERS, INITIAL_WINDOW, STATUS_200 = 1, 4, 1, 4, 4, 0x88  # HTTP/2
 CROWDED, NODE_LIMIT = 100, 120
 

@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from cgroups import cgroup_of
 from supervised import SANITIZED, Supervised, free_port, rests, wait_for, wakeups
 
 PYTHON = sys.executable if os.path.exists(sys.executable) else "/usr/bin/python3"
@@ -303,15 +304,6 @@ def test_a_check_that_writes_without_end_is_cut_off(where):
     with supervised({"s": endless}, "log s", where) as s:
         wait_for("the restart", lambda: s.status("s")["starts"] > 1)
         assert "s: unhealthy: well; again in " in s.messages()
-
-
-def cgroup_of(pid):
-    with open(f"/proc/{pid}/cgroup", encoding="ascii") as file:
-        path = [line[3:].strip() for line in file if line.startswith("0::")]
-    for mount in ("/sys/fs/cgroup/unified", "/sys/fs/cgroup"):
-        if path and os.path.exists(os.path.join(mount + path[0], "cgroup.procs")):
-            return mount + path[0]
-    return None
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

@@ -6,19 +6,16 @@ import json
 import pathlib
 import signal
 import socket
-import sys
 import time
 
 import pytest
 
-import test_backends
-from supervised import TOP, free_port, shipped_service, wait_for
-from test_backends import DUTY, Site
+import backend_gate
+import peers
+from backend_gate import DUTY, Site
+from supervised import free_port, shipped_service, wait_for
 
-sys.path.append(f"{TOP}/tests/helpers")
-import peers  # noqa: E402
-
-pytestmark = test_backends.pytestmark
+pytestmark = backend_gate.pytestmark
 
 
 @pytest.fixture

@@ -1,7 +1,7 @@
 """The SSH host key: made once by OpenSSH's ssh-keygen, in the shipped sandbox of share-dirs."""
 
-from test_https import of
-from test_sandbox import NOTHING, Site, pytestmark  # noqa: F401
+from https_site import of
+from sandboxed_site import NOTHING, Site, pytestmark  # noqa: F401
 
 KEY = "/srv/.ssh/host-key"
 

@@ -3,7 +3,7 @@
 import os
 
 from front import both_ways
-from test_web_server import CLUSTER, TELL, pytestmark  # noqa: F401
+from web_site import CLUSTER, TELL, pytestmark  # noqa: F401
 
 ROOTS = "host-root = One.example, *.one.example /one\nhost-root = top.one.example /\nhost-root = away.example /away\n"
 

@@ -4,10 +4,10 @@ import os
 
 import pytest
 
+from apache_site import PASSWORDS, folder, get, put
 from front import Front, both_ways, sites
 from supervised import wait_for
-from test_apache import PASSWORDS, folder, get, put
-from test_web_server import CLUSTER, pytestmark  # noqa: F401
+from web_site import CLUSTER, pytestmark  # noqa: F401
 
 DENY, REWRITE = "Require all denied", "RewriteEngine On\n"
 PASSWORD = "AuthType Basic\nAuthName members\nAuthUserFile /srv/a.example/.htpasswd\nRequire valid-user"

@@ -7,9 +7,8 @@ import time
 
 import pytest
 
+from sleepers import SLEEPER
 from supervised import BINARY, Supervised, wait_for
-
-SLEEPER = "kind = daemon\nstart = /bin/sleep 1000000\n"
 
 
 def test_services_start_in_the_order_of_their_dependencies(namespace):

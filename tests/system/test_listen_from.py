@@ -5,9 +5,9 @@ import socket
 
 import pytest
 
+from backend_gate import has_gate
+from sleepers import OTHER, SLEEPER, reload
 from supervised import DEADLINE_S, Supervised
-from test_backends import has_gate
-from test_reload import OTHER, SLEEPER, reload
 
 pytestmark = pytest.mark.skipif(not has_gate(), reason="needs root and a cgroup2")
 

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
+from installation_plan import EXAMPLE, client, planned, refusal  # noqa: F401
 from supervised import BINARY, wait_for
-from test_create import EXAMPLE, client, planned, refusal  # noqa: F401
 from unpacked import needs_programs
 
 pytestmark = needs_programs

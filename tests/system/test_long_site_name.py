@@ -2,16 +2,13 @@
 
 import os
 import subprocess
-import sys
 
-sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
-from network import Inside  # noqa: E402
-from supervised import BINARY, wait_for  # noqa: E402
-from test_fill import CLUSTER, site, tar  # noqa: E402, F401
-from test_https import change_cluster, names, needs_tls, secure_site  # noqa: E402
-from test_sandbox import pytestmark  # noqa: E402, F401
-from test_sites import said  # noqa: E402
-from test_transfer import Customers, needs_ssh  # noqa: E402
+from filled_site import CLUSTER, site, tar  # noqa: F401
+from https_site import change_cluster, names, needs_tls, said, secure_site
+from network import Inside
+from sandboxed_site import pytestmark  # noqa: F401
+from site_owners import Customers, needs_ssh
+from supervised import BINARY, wait_for
 
 TYPED = "Bäckerei-und-Konditorei-Müller.example"
 HOST = TYPED.lower().encode("idna").decode()

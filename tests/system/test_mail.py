@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import fcntl
 import hashlib
 import importlib.util
 import json
@@ -15,12 +14,12 @@ import sys
 
 import pytest
 
-sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
-from outside import has_secret_key, intruder_got, put_intruder, whole_log  # noqa: E402
-from supervised import BINARY, SANITIZED, TOP, wait_for  # noqa: E402
-from test_https import change_cluster, of, own_pair  # noqa: E402
-from test_sandbox import NOTHING, Site, pytestmark, shipped  # noqa: E402, F401
-from unpacked import needs_programs  # noqa: E402
+from https_site import change_cluster, of, own_pair
+from outside import has_secret_key, intruder_got, put_intruder, whole_log
+from sandboxed_site import NOTHING, Site, pytestmark, shipped  # noqa: F401
+from served_address import serve
+from supervised import BINARY, SANITIZED, TOP, wait_for
+from unpacked import needs_programs
 
 PAGE = """<?php
 $headers = ['Cc' => '"Last, First" <first@x.example>', 'Bcc' => 'hidden@x.example', 'Reply-To' => 'Anna <anna@x.example>'];
@@ -37,15 +36,6 @@ echo json_encode([eval("return mail('one@x.example', 'a', 'a', 'X-Queue-Script: 
 needs_relay = pytest.mark.skipif(
     SANITIZED or not importlib.util.find_spec("aiosmtpd"),
     reason="python3-aiosmtpd is not installed, or this is the second time")
-
-
-def serve(s, address):
-    """As nfsd@ has it for its node's other services: until the file is closed."""
-    mark = open(os.path.join(s.run, "cluster", f"serving@{address}"), "w", encoding="ascii")
-    mark.write("1\n")
-    mark.flush()
-    fcntl.lockf(mark, fcntl.LOCK_EX)
-    return mark
 
 
 @contextlib.contextmanager

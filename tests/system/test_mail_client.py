@@ -3,8 +3,9 @@
 import json
 import os
 
-from test_client import Operated, operated, pytestmark  # noqa: F401
-from test_mail import NOTHING, serve
+from operated_cluster import Operated, operated, pytestmark  # noqa: F401
+from sandboxed_site import NOTHING
+from served_address import serve
 
 
 class WithMail(Operated):

@@ -5,17 +5,14 @@ import os
 import pathlib
 import re
 import subprocess
-import textwrap
 
 import pytest
 
+from manual_blocks import FENCE, TOP, blocks
 from supervised import BINARY, SANITIZED
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
 PAGES = [page for folder in ("", "docs", "bench", "src", "services", "image", "tests") for page in
          (TOP / folder).glob("**/*.md" if folder else "*.md")]
-# A code block, also one that is indented in a list: its indentation, its language and its lines.
-FENCE = re.compile(r"^( *)```(.*)\n((?:.*\n)*?)\1```$", re.M)
 LINK = re.compile(r"\[([^]]*)\]\([^) ]+\)")
 # A page that a comment or a message names.
 PAGE_NAME = re.compile(r"(?<![\w./*$-])[\w./-]*\w\.md\b(?:#[\w-]+)?")
@@ -142,12 +139,6 @@ def test_every_test_that_the_isolation_page_names_exists():
     named = re.findall(r"\[`(test_\w+)`\]\(([^)]+)\)", (TOP / "tests/ISOLATION.md").read_text(encoding="utf-8"))
     assert len(named) > 30
     assert [name for name, path in named if f"def {name}(" not in (TOP / "tests" / path).read_text(encoding="utf-8")] == []
-
-
-def blocks(page, heading):
-    """The contents of the fenced code blocks below a heading of the second level."""
-    text = (TOP / "docs" / page).read_text(encoding="utf-8").split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return [textwrap.dedent(lines) for _, _, lines in FENCE.findall(text)]
 
 
 def test_the_first_cluster_file_and_its_config_disks_are_right(tmp_path):

@@ -13,8 +13,8 @@ import subprocess
 
 import pytest
 
+from settings_cluster import Sites, pytestmark  # noqa: F401
 from supervised import BINARY, DEADLINE_S, wait_for
-from test_settings import Sites, pytestmark  # noqa: F401
 
 OPERATORS = ("ann", "bob", "eve", "joe")
 Model = dict[str, dict[str, str]]

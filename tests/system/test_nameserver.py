@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from supervised import SANITIZED, TOP, Supervised, wait_for
-from test_members import keygen
+from three_nodes import keygen
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED, reason="only root makes network namespaces; its cage is that of the product")
 

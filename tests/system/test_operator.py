@@ -11,10 +11,10 @@ import time
 
 import pytest
 
+from fence_pair import Pair
 from lease_cluster import LeaseCluster
 from supervised import BINARY, DEADLINE_S, SANITIZED, bytes_read, wait_for
-from test_fence import Pair
-from test_members import keygen
+from three_nodes import keygen
 
 real_cluster = pytest.mark.skipif(os.geteuid() != 0 or SANITIZED,
                                   reason="only root makes network namespaces; times hold for the product only")

@@ -15,12 +15,12 @@ import time
 
 import pytest
 
+from firewalled_node import pytestmark  # noqa: F401
 from front import sites as plain_sites
+from installation_plan import EXAMPLE, client, planned  # noqa: F401
+from network import Inside
+from sandboxed_site import ENTER, NOTHING
 from supervised import BINARY, SANITIZED, Supervised, shipped_service, wait_for
-from test_create import EXAMPLE, client, planned  # noqa: F401
-from test_firewall import pytestmark  # noqa: F401
-from test_https import Inside
-from test_sandbox import ENTER, NOTHING
 
 A, B, C = 2001, 2002, 2003
 OUTSIDE, OUTSIDE6, NAME_SERVER, WEB, DATABASE = "198.51.100.1", "2001:db8::1", "198.51.100.53", "203.0.113.80", "10.77.0.99"

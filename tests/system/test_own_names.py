@@ -6,11 +6,11 @@ import pathlib
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 
 WEB = "[address inside]\naddress = 127.0.1.7/8\nrole = web\nprefer = web1\n"
 READ = """<?php

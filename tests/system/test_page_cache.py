@@ -16,20 +16,14 @@ import zlib
 
 import pytest
 
-import test_web_server
+import web_site
+from cached_pages import PAGE, WEB2, cached, result
 from front import Front, sites
 from supervised import wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 SITES = {"a": "page-cache = 1h\npage-cache-size = 1M", "b": "page-cache = 1h\nnames = other.example *.wild.example", "c": "page-cache = 1s", "d": "",
          "e": "page-cache = 1h\nrate-limit = /large.zip 1/1h"}
-WEB2 = "[node web2]\nrole = web\naddress = 127.0.0.5/8\nkey = none\n"
-PAGE = """<?php usleep($_GET['us'] ?? 0);
-foreach ($_GET['h'] ?? [] as $line) header($line, false);
-http_response_code((int)(@file_get_contents('status.txt') ?: $_GET['status'] ?? 200));
-echo json_encode([bin2hex(random_bytes(8)), $_SERVER['REQUEST_SCHEME'], $_SERVER['REQUEST_URI'], getallheaders()]),
-    str_repeat(' ', $_GET['pad'] ?? 300);
-"""
 numbers = itertools.count()
 
 
@@ -46,15 +40,6 @@ def node():
         for name in SITES:
             front.file(f"{name}.example", "page.php", PAGE)
         yield front
-
-
-def result(node, path, **how):
-    return node.ask(path, **how).getheader("X-Page-Cache")
-
-
-def cached(node, path, **how):
-    wait_for("a hit", lambda: result(node, path, **how) == "hit")
-    return node.ask(path, **how)
 
 
 def test_a_public_page_is_made_once(node):

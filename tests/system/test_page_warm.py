@@ -5,12 +5,12 @@ import socket
 
 import pytest
 
-import test_web_server
+import web_site
+from cached_pages import WEB2
 from front import Front, sites
 from supervised import wait_for
-from test_page_cache import WEB2
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 PAGE = "<?php file_put_contents('runs.txt', \"$_SERVER[REMOTE_ADDR] $_SERVER[REQUEST_URI]\\n\", FILE_APPEND); echo 'page';"
 
 

@@ -6,11 +6,8 @@ import subprocess
 
 import pytest
 
-import test_sandbox
+from site_owners import Customers, pytestmark  # noqa: F401
 from supervised import BINARY, TOP, wait_for
-from test_transfer import Customers, needs_ssh
-
-pytestmark = [needs_ssh, *test_sandbox.pytestmark]
 
 
 @pytest.fixture(scope="module")

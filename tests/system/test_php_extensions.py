@@ -1,8 +1,8 @@
 """`php-extensions`. A shop needed an image of its own, in which every site paid for ImageMagick."""
 
 from front import Front, sites
-from test_web_server import pytestmark  # noqa: F401
 from unpacked import PHP_VERSIONS
+from web_site import pytestmark  # noqa: F401
 
 LOADED = "<?php echo implode(' ', array_filter(['gmp', 'imagick', 'soap'], 'extension_loaded'));"
 WIDTH = "<?php try { echo (new Imagick($_GET['of']))->getImageWidth(); } catch (Exception $error) { echo 'refused'; }"

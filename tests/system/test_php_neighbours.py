@@ -12,9 +12,9 @@ import sys
 
 import pytest
 
+from cgroups import cgroup_of
+from sandboxed_site import FASTCGI_CLIENT, NOTHING, Site, pytestmark, shipped  # noqa: F401
 from supervised import BINARY, SANITIZED, TOP, wait_for
-from test_health import cgroup_of
-from test_sandbox import FASTCGI_CLIENT, NOTHING, Site, pytestmark, shipped  # noqa: F401
 
 SECRETS = pathlib.Path(TOP, "tests/vm/site/secrets.php").read_text(encoding="utf-8")
 PORTS = {"a.example": 9000, "b.example": 9002, "twin.example": 9003}

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from supervised import TOP
-from test_network import pytestmark  # noqa: F401
+from veth_namespace import pytestmark  # noqa: F401
 
 # With a tenth of the ports and of the limit, so that a slow machine gets there within the minute too.
 CONNECT = """

@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
+from checked_config import ADDRESSES, NODES, keygen, run
 from supervised import TOP
-from test_check import ADDRESSES, NODES, keygen, run
 from unpacked import PHP_VERSIONS, needs_programs, package_list
 
 

@@ -12,11 +12,11 @@ import time
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 NODES = ["127.0.0.2", "127.0.0.21", "127.0.0.24", "127.0.1.100"]
 SITES = {f"s{number}": "balance = sticky" * (number % 2) for number in range(40)} | {"s4": "page-cache = 1m"}
 MORE_NODES = "".join(f"[node php{number}]\nrole = php\naddress = {address}/8\nkey = none\n" for number, address in enumerate(NODES[1:], 2))

@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import TOP
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 NAME = r"\bSite-[A-Z][a-z]+(?:-[A-Z][a-z]+)*"
 LISTED = set(re.findall(NAME, pathlib.Path(TOP, "services/web/README.md").read_text("utf-8")))
 FORGED = {"Site-Name": "c.example", "Site-Client": "192.0.2.1 1 https 192.0.2.2 443 v2 file", "Site-Fetch": "abc123", "Site-Password": "0",

@@ -9,8 +9,8 @@ import tempfile
 
 import pytest
 
+from sleepers import SLEEPER
 from supervised import SANITIZED, TOP, Supervised, wait_for
-from test_life import SLEEPER
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 

@@ -13,7 +13,7 @@ import time
 import pytest
 
 from supervised import BINARY, SANITIZED, Supervised, open_files, wait_for
-from test_members import NAMES, Three
+from three_nodes import NAMES, Three
 
 SLEEPER = "kind = daemon\nstart = /bin/sleep 1000000\n"
 ROBOT = "start = /usr/bin/python3 @RUN@/../robot.py @RUN@/.. %i\n".replace("%i", "robot")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from test_settings import sites  # noqa: F401
+from settings_cluster import sites  # noqa: F401
 
 pytestmark = pytest.mark.timed("real leases")
 

@@ -11,16 +11,13 @@ import time
 
 import pytest
 
-import test_web_server
+import web_site
 from front import NODES, Front, sites
 from supervised import BINARY, children_of_all, wait_for
+from web_site import services_of
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 HOLD = "<?php touch('in-' . getmypid()); while (!file_exists('go')) { usleep(20000); clearstatcache(); } echo 'done';"
-
-
-def services_of(node, site=".example"):
-    return [row["name"] for row in node.supervised.status()["services"] if row["name"].endswith(site)]
 
 
 def test_two_thousand_sites_have_no_services_until_they_are_used():

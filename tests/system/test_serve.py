@@ -14,7 +14,7 @@ import sys
 import pytest
 
 from supervised import SANITIZED, TOP, Hung, Supervised, shipped_service, wait_for
-from test_members import keygen
+from three_nodes import keygen
 
 sys.path.insert(0, os.path.join(TOP, "tests", "helpers"))
 from network import Network  # noqa: E402

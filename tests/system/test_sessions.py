@@ -9,7 +9,7 @@ import os
 import pytest
 
 from supervised import wait_for
-from test_web_server import pytestmark, site  # noqa: F401
+from web_site import pytestmark, site  # noqa: F401
 
 SHARE = "c.example"
 numbers = itertools.count()

@@ -7,29 +7,14 @@ import zoneinfo
 
 import pytest
 
+from apache_site import PASSWORDS, folder, get, put
+from cron_site import Tasks
 from front import Front, sites
+from https_site import change_cluster
+from shell_site import KEYS, RELAY, site, ssh, top  # noqa: F401
+from site_owners import pytestmark  # noqa: F401
 from supervised import BINARY, wait_for
-from test_apache import PASSWORDS, folder, get, put
-from test_cron import Tasks
-from test_https import change_cluster
-from test_php_commands import pytestmark  # noqa: F401
-from test_transfer import Customers
 from unpacked import PHP_VERSION
-
-RELAY = "mail-relay = smtp://127.0.0.1:25\n"
-KEYS = "shell = yes\nold-path = /home/shop/\n"
-
-
-@pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    customers = Customers(tmp_path_factory.mktemp("shell"))
-    change_cluster(customers, top=RELAY, b=KEYS)
-    with customers:
-        yield customers
-
-
-def ssh(site, *command, key="ann", name="b.example", **options):
-    return site.in_network("ssh", "-T", *site.options(key), f"{name}@127.0.0.1", *command, **options)
 
 
 def take_mail(root):
@@ -39,10 +24,6 @@ def take_mail(root):
     for file in files:
         file.unlink()
     return found
-
-
-def top(site):
-    return pathlib.Path(f"/proc/{site.main_pid()}/root/srv/b.example")
 
 
 def test_an_owner_has_a_shell_and_his_own_php_under_its_usual_paths(site):

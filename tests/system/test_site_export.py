@@ -10,12 +10,11 @@ import threading
 
 import pytest
 
+import cpanel
+from installation_plan import client  # noqa: F401
 from process_cluster import pytestmark  # noqa: F401
 from supervised import wait_for
-from test_create import client  # noqa: F401
 from two_clusters import two_clusters
-
-import cpanel
 
 SITE = "shop.example"
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43

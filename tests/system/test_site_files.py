@@ -11,9 +11,9 @@ import tarfile
 
 import pytest
 
+from filled_site import GROUP, SHARE, USER, site, tar  # noqa: F401
 from supervised import BINARY, wait_for
-from test_fill import GROUP, SHARE, USER, site, tar  # noqa: F401
-from test_members import keygen
+from three_nodes import keygen
 
 CLUSTER = """cluster = c
 voters = data1

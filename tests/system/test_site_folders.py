@@ -11,11 +11,11 @@ import time
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 
 DAY = 86400
 DAMAGES = {

@@ -8,13 +8,12 @@ import tarfile
 
 import pytest
 
-from process_cluster import pytestmark  # noqa: F401
-from supervised import BINARY, TOP, children_of_all, wait_for
-from test_tutorial import Installed
-
 import cpanel
 import customers
 import old_server
+from installed_cluster import Installed
+from process_cluster import pytestmark  # noqa: F401
+from supervised import BINARY, TOP, children_of_all, wait_for
 
 LINKS = 30
 ROWS = "<?php $db = new mysqli('localhost', '%s', '%s', '%s'); echo implode(' ', $db->query('SELECT * FROM t')->fetch_row());"

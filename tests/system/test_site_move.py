@@ -10,16 +10,20 @@ import re
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 
 import pytest
 
+from installed_cluster import PAGE, SITE
+from manual_blocks import FENCE
 from process_cluster import OUTSIDE, pytestmark  # noqa: F401
 from random_tables import UNREPEATABLE
 from supervised import BINARY, TOP, wait_for
-from test_manual import FENCE
-from test_tutorial import PAGE, SITE, application
 from two_clusters import two_clusters
+
+sys.path.append(os.path.join(TOP, "image", "demo"))
+import application  # noqa: E402
 
 SHOP = "shop.example"
 CONNECTIONS = 50

@@ -13,9 +13,9 @@ import zlib
 
 import pytest
 
+from installed_cluster import Installed
 from process_cluster import OUTSIDE, pytestmark  # noqa: F401
 from supervised import wait_for
-from test_tutorial import Installed
 
 SHOP, TASK = "shop.example", "* * * * * php task.php TOKEN"
 QUIET = [f"quiet-{number:03}.example" for number in range(300)]

@@ -1,16 +1,13 @@
 """A site comes, changes and goes by a reload, while somebody asks another one all the time: the shipped web server and PHP, no machines."""
 
-import contextlib
 import os
 import pathlib
-import sys
 import threading
 
-sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
-from network import Inside  # noqa: E402
-from supervised import wait_for  # noqa: E402
-from test_https import ask, names, needs_tls, secure_site  # noqa: E402
-from test_sandbox import pytestmark  # noqa: E402, F401
+from https_site import ask, names, needs_tls, said, secure_site
+from network import Inside
+from sandboxed_site import pytestmark  # noqa: F401
+from supervised import wait_for
 
 PAGES = {
     "srv/a.example/index.php": "<?php echo 'A';",
@@ -62,13 +59,6 @@ def reload_with(s, before, more=""):
     answer = s.ctl("reload")
     assert answer.returncode == 0, answer.stderr
     return sorted(answer.stdout.splitlines())
-
-
-def said(host, path="/", port=80, **headers):
-    with contextlib.suppress(OSError):
-        answer = ask(host, path, port, **headers)
-        return answer.status, answer.read().decode()
-    return None
 
 
 @needs_tls

@@ -6,11 +6,11 @@ import time
 
 import pytest
 
-import test_web_server
+import web_site
 from front import Front, sites
 from supervised import wait_for
 
-pytestmark = test_web_server.pytestmark
+pytestmark = web_site.pytestmark
 SITES = {"a": "", "b": "rewrite = front-controller\ncache = 24h", "c": "rate-limit = / 20/1h\nrewrite = front-controller"}
 PAGE = "<?php header('X-Accel-Expires: 600'); header('X-Accel-Buffering: yes'); file_put_contents('runs.txt', '.', FILE_APPEND); echo uniqid();"
 

@@ -18,8 +18,8 @@ import time
 
 import pytest
 
+from sleepers import SLEEPER
 from supervised import BINARY, SANITIZED, TOP, Supervised, wait_for
-from test_life import SLEEPER
 
 pytestmark = [
     pytest.mark.timed("storms, which also starve other tests"),

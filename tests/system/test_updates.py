@@ -14,8 +14,7 @@ import time
 
 import pytest
 
-from supervised import TOP
-from test_create import BINARY
+from supervised import BINARY, TOP
 
 sys.path.insert(0, os.path.join(TOP, "image"))
 from baking import archive, sbom  # noqa: E402

@@ -5,7 +5,7 @@ import pathlib
 
 import pytest
 
-from test_create import client, refusal  # noqa: F401
+from installation_plan import client, refusal  # noqa: F401
 
 Node = collections.namedtuple("Node", "name role")
 NODES = [Node(f"{role}{number}", role) for role in ("web", "php", "data") for number in (1, 2)]

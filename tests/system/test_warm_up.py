@@ -4,7 +4,7 @@ import json
 
 from front import Front, sites
 from supervised import wait_for
-from test_web_server import pytestmark, site  # noqa: F401
+from web_site import pytestmark, site  # noqa: F401
 
 SHARE = "d.example"
 SERVICE = f"warm-up@{SHARE}"

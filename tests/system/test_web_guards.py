@@ -14,10 +14,10 @@ import urllib.parse
 
 import pytest
 
-import test_sandbox
+import sandboxed_site
 from front import Front, both_ways
 from supervised import wait_for
-from test_web_server import CLUSTER, TELL, Site, pytestmark  # noqa: F401
+from web_site import CLUSTER, TELL, Site, put, pytestmark  # noqa: F401
 
 SITES = CLUSTER[:CLUSTER.index("[share a.example]")] + """[share a.example]
 address = nfs
@@ -64,12 +64,6 @@ GUARDED = {
 OPEN = ("closedown.txt", "deep/x.txt", "app/sql.txt", "exports/2024/all.csv", "logs/a/today.txt", "uploads/photo.txt", "mode.php.js", "tool.phar",
         "acme.inc-report.docx", "www.phpbb.example.zip", ".well-known/security.txt", "gr\udcfcn.txt", "100%.txt", "why?.txt", "a&b (1).txt")
 ANNA, BERT = (name + ":{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=" for name in ("anna", "bert"))  # secret
-
-
-def put(site, share, name, content):
-    path = site.path(share) / name
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(content)
 
 
 def link(site, share, name, target):
@@ -260,7 +254,7 @@ print(b" ".join(bodies).decode())
 def test_a_link_that_is_swapped_in_after_the_check_is_stopped_by_the_kernel():
     """The mount has nosymfollow, as share@ gives it on web nodes (tests/vm/test_3_neighbours.py)."""
     pages = {f"srv/{folder}/{number}.txt": text for folder, text in (("a.example/folder", "mine"), ("b.example", SECRET)) for number in range(300)}
-    with test_sandbox.site(pages) as s:
+    with sandboxed_site.site(pages) as s:
         s.wait_state("lighttpd", "ready")
         assert s.in_network("mount", "-o", "remount,bind,nosymfollow", "/srv").returncode == 0
         assert s.ctl("restart", "lighttpd").returncode == 0

@@ -10,7 +10,7 @@ import pytest
 
 from front import Front, both_ways, sites
 from supervised import wait_for
-from test_web_server import CLUSTER, pytestmark  # noqa: F401
+from web_site import CLUSTER, pytestmark  # noqa: F401
 
 LIMIT = 6
 PHP_NODE, OTHER_PHP_NODE, ENDPOINT = "127.0.0.2", "127.0.0.12", "127.0.1.2"

@@ -13,11 +13,10 @@ import subprocess
 
 import pytest
 
+from backend_gate import has_gate
 from front import both_ways
 from supervised import wait_for
-from test_backends import has_gate
-from test_web_guards import put
-from test_web_server import CLUSTER, pytestmark  # noqa: F401
+from web_site import CLUSTER, put, pytestmark  # noqa: F401
 
 MIB = 1 << 20
 KEYS = {"a": "", "b": "user = 1001", "c": "", "d": "", "e": "password = /staff /.staff"}

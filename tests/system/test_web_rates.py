@@ -7,8 +7,7 @@ import pytest
 
 from front import Front, both_ways
 from supervised import BINARY, wait_for
-from test_web_guards import put
-from test_web_server import CLUSTER, Site, pytestmark  # noqa: F401
+from web_site import CLUSTER, Site, put, pytestmark  # noqa: F401
 
 KEYS = {"a": "", "b": "user = 1001\nrewrite = front-controller\nrate-limit = /search 3/24h\nlogin-limit = 3/24h\npassword = /staff /.staff",
         "c": "rate-limit = / 1/24h", "d": "login-limit = none", "e": "rate-limit = *.php 1/s"}

@@ -8,8 +8,10 @@ import time
 
 import pytest
 
+from https_site import ask, certificate, change_cluster, names, needs_tls, own_pair, secure_site
+from network import Inside
+from sandboxed_site import pytestmark, shipped  # noqa: F401
 from supervised import children_of_all, wait_for
-from test_https import Inside, ask, certificate, change_cluster, names, needs_tls, own_pair, pytestmark, secure_site, shipped  # noqa: F401
 
 LARGE = 30_000_000
 COPIES_MAX = 5

@@ -13,8 +13,7 @@ import pytest
 
 from front import both_ways
 from supervised import wait_for
-from test_web_guards import put
-from test_web_server import CLUSTER, TELL, pytestmark  # noqa: F401
+from web_site import CLUSTER, TELL, put, pytestmark  # noqa: F401
 
 SITES = CLUSTER[:CLUSTER.index("[share a.example]")] + """[share a.example]
 address = nfs

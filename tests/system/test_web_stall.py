@@ -6,8 +6,8 @@ import re
 import signal
 import time
 
+from sandboxed_site import pytestmark, shipped, site  # noqa: F401
 from supervised import wait_for
-from test_sandbox import pytestmark, shipped, site  # noqa: F401
 
 HOLD_BACK = "table ip test { chain input { type filter hook input priority 0; tcp dport 9000 drop; }; }"
 STALL_S = 7  # PHP waits 5 s for a request

@@ -1,14 +1,13 @@
 """DokuWiki as Debian has it, behind the lighttpd and in the PHP workers of the cluster, each in its cage; no machines."""
 
 import shutil
-import sys
 
-sys.path.append(__file__.rsplit("/", 2)[0] + "/helpers")
-import pytest  # noqa: E402
-from network import Inside  # noqa: E402
-from supervised import SANITIZED  # noqa: E402
-from test_sandbox import pytestmark, site  # noqa: E402, F401
-from wiki import Writer, folder, picture  # noqa: E402
+import pytest
+
+from network import Inside
+from sandboxed_site import pytestmark, site  # noqa: F401
+from supervised import SANITIZED
+from wiki import Writer, folder, picture
 
 
 @pytest.mark.skipif(SANITIZED, reason="about the cages; once is enough")

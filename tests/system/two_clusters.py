@@ -2,9 +2,9 @@
 
 import contextlib
 
+from installed_cluster import Installed
 from lease_cluster import Network
 from process_cluster import NODES, ProcessCluster
-from test_tutorial import Installed
 
 
 class One(Installed):

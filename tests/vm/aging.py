@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from test_durability import boot, format_disk, initrd, lines_until, make_parts
+from small_vm import boot, format_disk, initrd, lines_until, make_parts
 
 STEPS_S = 3600
 

@@ -12,8 +12,9 @@ import textwrap
 
 import pytest
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "chaos"))
-pytest.register_assert_rewrite("nodes", "lone", "disks", "hosting")
+CHAOS, HELPERS = (os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), name) for name in ("chaos", "helpers"))
+sys.path += [CHAOS, HELPERS]
+pytest.register_assert_rewrite("nodes", "lone", "disks", "hosting", *(name.removesuffix(".py") for name in os.listdir(HELPERS)))
 import kernel_faults  # noqa: E402
 import lone  # noqa: E402
 import nodes  # noqa: E402

@@ -23,7 +23,7 @@ import lone
 import nodes
 from aging import Ager
 from nodes import TOP, UP_S, at_once, of_role, wait_for
-from test_customer import OUTSIDE, free_port, lead
+from outside_world import OUTSIDE, free_port, lead
 
 sys.path.append(os.path.join(TOP, "tests", "helpers"))
 import peers  # noqa: E402

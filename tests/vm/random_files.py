@@ -17,9 +17,11 @@ import sys
 
 import disks
 import kernel_faults
-import test_durability as small_vm
 from lone import MUSL_GCC, headers
 from nodes import BUILD
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "helpers"))
+import small_vm  # noqa: E402
 
 TOP = small_vm.TOP
 HERE = TOP / "tests/vm"

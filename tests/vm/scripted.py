@@ -9,7 +9,7 @@ import struct
 import subprocess
 
 from nodes import BUILD, recipe
-from test_durability import boot, format_disk, initrd, lines_until, make_parts
+from small_vm import boot, format_disk, initrd, lines_until, make_parts
 
 BLOCK = 4096
 FLAGS_AT, LOCAL, STACK, REFCOUNT = 8192 + 0xe0, 0x8, 0x80, 0x1000

@@ -11,8 +11,8 @@ import subprocess
 import threading
 import time
 
+from nfs_moves import LEASE, OTHER, SERVER, SHARE, at_home, move
 from nodes import TOP, CommandFailed, agent, at_once, of_role, wait_for
-from test_4_nfs import LEASE, OTHER, SERVER, SHARE, at_home, move
 
 COUNTS = 30
 

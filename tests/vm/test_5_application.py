@@ -1,14 +1,10 @@
 """DokuWiki as Debian has it, put into a share that is in use, and written through its own pages while machines die."""
 
-import os
-import sys
 import time
 
-from nodes import DEADLINE_S, TOP, wait_for
+from nodes import DEADLINE_S, wait_for
 from reader import Reader
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-from wiki import Writer, pack, picture  # noqa: E402
+from wiki import Writer, pack, picture
 
 PAGE = "doku.php?id=order"
 TEXT = "====== Order ======\nTwelve boxes, {} {{{{:order.png|The boxes}}}}"

@@ -11,9 +11,9 @@ import time
 import pytest
 
 import fatal_module
+from data_boots import boots, shipped
+from data_pair import visits, whole_again
 from nodes import NODES, PORTS, CommandFailed, agent, of_role, wait_for
-from test_5_storage import visits, whole_again
-from test_5_stuck import boots, shipped
 
 SITE, PORT = "fatal.example", 9990
 NEIGHBOUR = "a.example"  # on the same address, and asked on the same php node: they have one NFS session

@@ -1,6 +1,5 @@
 """The replicated disk and the filesystem on it lose their link, their lock manager's control, and a machine's power or time."""
 
-import json
 import os
 import re
 import time
@@ -10,10 +9,10 @@ import pytest
 import clients
 import disks
 import faults
+from data_pair import BLOCK_BYTES, count_on, drbd, is_alone, make_trouble, visits, whole_again
+from nfs_moves import assert_kept, keep_through
 from nodes import DEADLINE_S, SHARES, TOP, UP_S, CommandFailed, of_role, qmp_events, recipe, wait_for
-from test_4_nfs import assert_kept, keep_through
 
-BLOCK_BYTES = 4096  # of the filesystem
 WATCHDOG_S = 30 if recipe.STRICT_READS else 10  # with strict reads both must have the same
 
 
@@ -34,31 +33,6 @@ def share_of(node):
     return next(share for share, (_, home) in SHARES.items() if home == node)
 
 
-def drbd(cluster, node):
-    return json.loads(cluster.do(node, "worker", "drbd", "status", "--json"))
-
-
-def wait_for_pair(cluster):
-    """Both sides primary, current, connected, and writing."""
-    def whole():
-        states = [drbd(cluster, node) for node in of_role("data")]
-        return all((s["connection"], s["role"], s["disk"], s["suspended"]) == ("Connected", "Primary", "UpToDate", False)
-                   for s in states)
-    wait_for("the pair is whole", whole)
-
-
-def visits(cluster):
-    return {share: cluster.page(host=share)["visits"] for share in SHARES}
-
-
-def count_on(cluster, before):
-    """Each visit that was answered has been kept, and the next one is counted. (A request that nobody waits for any more counts, too.)
-    A data machine that goes on may have to begin to serve."""
-    wait_for("both sites are served", lambda: all(cluster.get("/?json", share)[0] == 200 for share in SHARES))
-    after = visits(cluster)
-    assert all(after[share] > before[share] for share in SHARES), (before, after)
-
-
 def test_the_data_machines_leave_room_for_new_files(cluster):
     """Both had set most of a small disk aside for what files hold. No new file could have that, so 2,000 of them were all that it took."""
     visits(cluster)
@@ -75,18 +49,6 @@ def test_a_killed_lock_control_comes_back_under_the_mounted_filesystem(cluster):
         # It was not unmounted for that: nobody could.
         assert cluster.service(node, "ocfs2")["starts"] == mounted
         wait_for(f"{node} goes on from its view", lambda node=node: "going on from view" in cluster.do(node, "log", "dlm"))
-
-
-def is_alone(cluster, node):
-    """Writing, and sure that the other one does not."""
-    s = drbd(cluster, node)
-    return (s["role"], s["disk"], s["peer_disk"], s["suspended"]) == ("Primary", "UpToDate", "Outdated", False)
-
-
-def whole_again(cluster, before):
-    cluster.wait_ready(of_role("data"))
-    wait_for_pair(cluster)
-    count_on(cluster, before)
 
 
 def test_of_two_that_lose_each_other_one_goes_on_and_the_other_is_reset(cluster):
@@ -244,12 +206,6 @@ def test_the_last_survivor_goes_on_by_itself_and_the_other_one_waits_for_it(clus
     whole_again(cluster, before)
     for node in of_role("data"):
         cluster.configure(node, {})
-
-
-def make_trouble(cluster, node, service, said):
-    """The service's log, once it has said that."""
-    cluster.do(node, "kill", service, "USR1")
-    return wait_for(f"{service} of {node} says {said}", lambda: said in (log := cluster.do(node, "log", service)) and log)
 
 
 def test_a_deleted_file_is_written_all_the_same_for_the_other_machine_that_has_it_open(cluster):

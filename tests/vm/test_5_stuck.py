@@ -6,29 +6,20 @@ And a site's quota usage fell below zero and stayed there.
 
 import contextlib
 import json
-import os
 import re
 import signal
-import sys
 import threading
 import time
 
 import pytest
 
-from nodes import NODES, TOP, USERS, CommandFailed, agent, at_once, of_role, wait_for
-from test_5_storage import count_on, is_alone, make_trouble, visits, whole_again
-
-sys.path.append(os.path.join(TOP, "tests/system"))
-from supervised import based_on  # noqa: E402
+from data_boots import boots, shipped
+from data_pair import count_on, is_alone, make_trouble, visits, whole_again
+from nodes import NODES, USERS, CommandFailed, agent, at_once, of_role, wait_for
 
 LIMIT_S = 15  # of data1's watchdog, until the last test resets that node
 RESET_TRACE = "sysrq: Show Blocked State"
 PARALLEL_MIB = 12  # each is one request: more than a server has threads
-
-
-def shipped(path):
-    with open(os.path.join(TOP, path), encoding="utf-8") as file:
-        return file.read() + based_on(path)
 
 
 def files_of(cluster, node):
@@ -64,10 +55,6 @@ def troubled(cluster):
     yield cluster
     for node in of_role("data"):
         cluster.configure(node, {})
-
-
-def boots(cluster):
-    return {node: cluster.members("web1")[node]["generation"] for node in of_role("data")}
 
 
 def write_in_background(cluster, php, name):

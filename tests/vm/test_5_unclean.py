@@ -7,9 +7,9 @@ import time
 
 import disks
 import faults
+from data_boots import boots, shipped
+from data_pair import BLOCK_BYTES, count_on, is_alone, visits, whole_again
 from nodes import BOOT_S, DEADLINE_S, at_once, of_role, wait_for
-from test_5_storage import BLOCK_BYTES, count_on, is_alone, visits, whole_again
-from test_5_stuck import boots, shipped
 
 
 def kernel_log(cluster, node):

@@ -6,8 +6,8 @@ import os
 import pytest
 
 from lone import Lone, bake
+from lone_profile import FILES, MODULES
 from nodes import BUILD, wait_for
-from test_7_machine import FILES, MODULES
 
 SH = "/bin/busybox sh -c"
 SLEEP = "start = /bin/busybox sleep 1000000\n"

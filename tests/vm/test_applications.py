@@ -4,18 +4,15 @@ import concurrent.futures
 import contextlib
 import os
 import re
-import sys
 import time
 
 import pytest
 
-from nodes import NODES, TOP, of_role, own_machines, recipe, wait_for
+from blog import Blogger
+from forum import Member
+from nodes import NODES, of_role, own_machines, recipe, wait_for
 from reader import Reader
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-from blog import Blogger  # noqa: E402
-from forum import Member  # noqa: E402
-from wiki import picture  # noqa: E402
+from wiki import picture
 
 PATIENCE_S = 600  # an installer makes all tables in one page
 BLOG = "wordpress.example"

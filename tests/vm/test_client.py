@@ -7,7 +7,7 @@ import subprocess
 import tarfile
 
 from nodes import NODES, wait_for
-from test_sites import apply
+from vm_settings import apply
 
 SITE = "shop.example"
 PROBE = "<?php @fsockopen($_GET['to'], 7922, $error, $text, 30); echo $error;"

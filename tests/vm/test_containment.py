@@ -18,9 +18,9 @@ import pytest
 import disks
 import lone
 from nodes import BUILD, TOP, UP_S, of_role, own_machines, recipe, wait_for
+from outside_world import OUTSIDE, free_port, lead
 from random_site import RandomSite
 from scripted import BLOCK, overwrite
-from test_customer import OUTSIDE, free_port, lead
 
 sys.path += [os.path.join(TOP, "tests", folder) for folder in ("helpers", "system")]
 import peers  # noqa: E402

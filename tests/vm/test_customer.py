@@ -3,122 +3,23 @@ task each minute. The authority and the mail relay are outside of the cluster.""
 
 import contextlib
 import datetime
-import http.client
 import json
 import os
 import random
 import shutil
-import socket
-import subprocess
-import sys
 import threading
 import time
 
 import pytest
 
-from nodes import TOP, own_machines, recipe, wait_for
+from nodes import own_machines, wait_for
+from outside_world import ORDER_S, OUTSIDE, PAGES, World, kind, ordered
 
-OUTSIDE = "10.77.0.250"  # as the machines see it
-VALID_S = 240  # a certificate; it is renewed after two thirds of that
-ORDER_S = 600  # on a busy emulated machine, each of uacme's requests takes seconds
 MEGABYTES = 12
 UPLOAD_KBIT_S = 2000  # an upload must outlast a login, which may first start the services
 
-PAGES = {
-    "tick.php": "<?php file_put_contents('/srv/a.example/ticks', gmdate('Y-m-d H:i') . ' ' . gethostname() . \"\\n\", FILE_APPEND | LOCK_EX);",
-    "order.php": "<?php echo json_encode(mail('ann@x.example', 'Order ' . (int)$_GET['number'], 'Twelve boxes'));",
-}
-
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("pebble", "sftp", "openssl"))),
                                 reason="pebble, openssh-client or openssl is not installed")
-
-
-def pass_on(source, target):
-    with contextlib.suppress(OSError):
-        while data := source.recv(65536):
-            target.sendall(data)
-    with contextlib.suppress(OSError):
-        target.shutdown(socket.SHUT_WR)
-
-
-def lead(path, port):
-    """What connects to that Unix socket reaches a port of this machine, if somebody listens there."""
-    listener = socket.socket(socket.AF_UNIX)
-    listener.bind(path)
-    listener.listen()
-
-    def accept():
-        while True:
-            inner, _ = listener.accept()
-            try:
-                outer = socket.create_connection(("127.0.0.1", port))
-            except OSError:
-                inner.close()
-                continue
-            for ends in ((inner, outer), (outer, inner)):
-                threading.Thread(target=pass_on, args=ends, daemon=True).start()
-    threading.Thread(target=accept, daemon=True).start()
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
-class World:
-    """An authority that gives out certificates, a relay that is away at first, and a customer with a key."""
-
-    def __init__(self, directory, stack):
-        self.directory, self.stack = directory, stack
-        self.authority, self.relay = free_port(), free_port()
-        self.arrived = directory / "arrived"
-        self.arrived.mkdir()
-        key, chain = directory / "authority.key", directory / "authority.pem"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30", "-subj",
-                        "/CN=authority", "-addext", f"subjectAltName=IP:{OUTSIDE}", "-keyout", key, "-out", chain], check=True, capture_output=True)
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / "ann"], check=True)
-        self.root = "".join(line for line in chain.read_text("ascii").splitlines() if "---" not in line)
-        self.public = (directory / "ann.pub").read_text("ascii").strip()
-        sockets = {14000: self.authority, 2525: self.relay}
-        for port, leads_to in sockets.items():
-            lead(str(directory / f"{port}"), leads_to)
-        os.environ["DEMO_SERVICES"] = " ".join(f"{OUTSIDE}:{port}={directory / str(port)}" for port in sockets)
-        stack.callback(os.environ.pop, "DEMO_SERVICES")
-
-    def run(self, *command, **environment):
-        with open(self.directory / "world.log", "ab") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, **environment})
-        self.stack.callback(process.wait)
-        self.stack.callback(process.kill)
-
-    def open_authority(self, web_port):
-        """It looks for each site at the cluster's web address."""
-        names, management = free_port(), free_port()
-        settings = {"listenAddress": f"127.0.0.1:{self.authority}", "managementListenAddress": f"127.0.0.1:{free_port()}",
-                    "certificate": str(self.directory / "authority.pem"), "privateKey": str(self.directory / "authority.key"),
-                    "httpPort": web_port, "tlsPort": web_port, "certificateValidityPeriod": VALID_S}
-        (self.directory / "pebble.json").write_text(json.dumps({"pebble": settings}), "ascii")
-        self.run("pebble-challtestsrv", "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "", "-dns01",
-                 f"127.0.0.1:{names}", "-management", f"127.0.0.1:{management}")
-        self.run("pebble", "-config", str(self.directory / "pebble.json"), "-dnsserver", f"127.0.0.1:{names}", PEBBLE_VA_NOSLEEP="1",
-                 PEBBLE_WFE_NONCEREJECT="0")
-
-    def open_relay(self):
-        self.run(sys.executable, f"{TOP}/tests/helpers/relay.py", str(self.relay), str(self.arrived))
-
-    def mails(self):
-        """The subjects of those that have arrived."""
-        texts = [json.loads(path.read_text("utf-8"))["text"] for path in self.arrived.glob("*.json")]
-        return sorted(line for text in texts for line in text.splitlines() if line.startswith("Subject: "))
-
-    def sftp(self, cluster, command, *options):
-        said = ("BatchMode=yes", "StrictHostKeyChecking=accept-new", f"UserKnownHostsFile={self.directory / 'known'}", "ServerAliveInterval=2",
-                "ConnectTimeout=10")
-        wishes = [word for option in said for word in ("-o", option)]
-        return subprocess.run(["sftp", "-q", "-F", "none", "-i", self.directory / "ann", *wishes, *options, "-b", "-", "-P",
-                               str(cluster.port + recipe.SSH_ABOVE), "a.example@127.0.0.1"],
-                              input=command, capture_output=True, text=True, timeout=300, check=False)
 
 
 def orders(cluster, world):
@@ -130,13 +31,6 @@ def orders(cluster, world):
     path = world.directory / "cluster.conf"
     path.write_text(top + text.replace("[share a.example]\n", f"[share a.example]\n{site}"), "ascii")
     return cluster.demo("apply", str(path))
-
-
-def ordered(cluster, number):
-    try:
-        return cluster.page(f"/order.php?number={number}") is True
-    except (OSError, http.client.HTTPException, AssertionError):
-        return False
 
 
 def upload(cluster, world, name, dies):
@@ -173,10 +67,6 @@ def assert_one_run_a_minute(ticks, cuts):
     assert len(runs) <= (runs[-1] - runs[0]) / minute + 1, ticks
     gaps = [(before, after) for before, after in zip(runs, runs[1:]) if after - before > minute]
     assert all(after - before == 2 * minute and any(before <= cut < after for cut in cuts) for before, after in gaps), (ticks, cuts)
-
-
-def kind(cluster):
-    return {row["site"]: row["kind"] for row in json.loads(cluster.do("data2", "certificate", "--json"))}["a.example"]
 
 
 def serves(cluster, world, measured):

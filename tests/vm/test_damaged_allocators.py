@@ -11,7 +11,7 @@ import struct
 import pytest
 
 from scripted import BLOCK, Scripted, overwrite
-from test_durability import format_disk
+from small_vm import format_disk
 
 SECTOR = 512
 ALLOCATORS = ("global_inode_alloc", "inode_alloc:0000", "extent_alloc:0000")

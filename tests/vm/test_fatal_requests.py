@@ -11,7 +11,7 @@ import subprocess
 import pytest
 
 import fatal_module
-from test_durability import TOP, bake, boot, format_disk, initrd, lines_until, make_parts
+from small_vm import TOP, bake, boot, format_disk, initrd, lines_until, make_parts
 
 CRASH, HANG = 1, 2
 UNKNOWN, CULPRIT = 0, 7

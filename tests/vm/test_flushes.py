@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from test_durability import boot, format_disk, initrd, lines_until, make_parts
+from small_vm import boot, format_disk, initrd, lines_until, make_parts
 
 PROGRAMS = {"/drbdmeta": "usr/sbin/drbdmeta", "/drbdsetup-84": "lib/drbd/drbdsetup-84"}
 LIBRARIES = {f"/{name}": name for name in ("lib64/ld-linux-x86-64.so.2", "lib/x86_64-linux-gnu/libc.so.6")}

@@ -3,16 +3,12 @@
 import os
 import pathlib
 import subprocess
-import sys
 
+import peers
 from cloud import OPERATOR, Cloud, address_of, run
+from day_two import NUMBERS, REPOSITORY, WEB, DayTwo, pytestmark  # noqa: F401
 from hosting import get
-from nodes import TOP
-from test_day_two import NUMBERS, REPOSITORY, WEB, DayTwo, pytestmark  # noqa: F401
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-import peers  # noqa: E402
-from runbook import SITE, Runbook  # noqa: E402
+from runbook import SITE, Runbook
 
 PART = "scenarios"
 QUOTA_MIB = 80

@@ -9,32 +9,11 @@ import sys
 
 import pytest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+from baked_images import BINARY, ROLES, TOP, bake, images  # noqa: F401
+
 sys.path.insert(0, str(TOP / "image"))
-
 from baking import BakeError, cpio, elf, kmod, ocfs2, sbom  # noqa: E402
-from initrd import archives, unpack  # noqa: E402
-
-BINARY = os.environ.get("SUPERVISOR_BIN", str(TOP / "build/supervisor"))
-ROLES = ["data", "php", "web"]
-
-
-def bake(*words, expect=0, **options):
-    done = subprocess.run([TOP / "image/bake.sh", *map(str, words)], stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True, timeout=600, check=False, **options)  # fmt: skip
-    assert done.returncode == expect, done.stderr
-    return done.stderr
-
-
-@pytest.fixture(scope="session")
-def images(tmp_path_factory):
-    """The three images, each with its initrd unpacked beside it (`root`)."""
-    base = tmp_path_factory.mktemp("images")
-    for role in ROLES:
-        bake("--profile", role, "--out", base / role, "--binary", BINARY)
-        (base / role / "root").mkdir()
-        unpack(base / role / "initrd", base / role / "root")
-    return base
+from initrd import archives  # noqa: E402
 
 
 def listing(initrd, root):

@@ -9,8 +9,8 @@ import pytest
 
 import kernel_faults
 from lone import Lone, bake, trouble_program
+from lone_profile import profile
 from nodes import wait_for
-from test_7_machine import profile
 
 WARNS = "rcutree.rcu_fanout_leaf=1"  # the kernel refuses this value with WARN_ON()
 HEADLINE = "WARNING: CPU: 0"  # as long as a process name can be

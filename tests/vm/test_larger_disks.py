@@ -4,8 +4,8 @@ import json
 import os
 import time
 
+from data_pair import wait_for_pair
 from nodes import of_role, own_machines, recipe, wait_for
-from test_5_storage import wait_for_pair
 
 LARGER_MIB = 2 * recipe.DATA_MIB
 

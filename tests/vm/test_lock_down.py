@@ -5,8 +5,8 @@ import json
 import pytest
 
 from lone import Lone, bake
+from lone_profile import MODULES
 from nodes import wait_for
-from test_7_machine import MODULES
 
 SLEEPER = "start = /bin/busybox sleep 1000000\ncapabilities = {}\n"
 

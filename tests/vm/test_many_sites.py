@@ -2,10 +2,8 @@
 
 import concurrent.futures
 import io
-import os
 import re
 import subprocess
-import sys
 import time
 import urllib.parse
 import urllib.request
@@ -13,12 +11,10 @@ import uuid
 
 import pytest
 
-from nodes import NODES, TOP, UP_S, CommandFailed, of_role, own_machines, recipe, wait_for
+from blog import Blogger
+from browser import Browser
+from nodes import NODES, UP_S, CommandFailed, of_role, own_machines, recipe, wait_for
 from reader import Reader
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-from blog import Blogger  # noqa: E402
-from browser import Browser  # noqa: E402
 
 SITES = 1000
 BLOG = "wordpress.example"

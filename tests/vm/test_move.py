@@ -17,8 +17,8 @@ import sys
 import threading
 
 from nodes import TOP, recipe, wait_for
+from outside_world import pass_on
 from reused import HTTPS_SOCKET, OUTSIDE
-from test_customer import pass_on
 
 sys.path.append(os.path.join(TOP, "tests", "system"))
 import process_cluster  # noqa: E402

@@ -10,13 +10,12 @@ import time
 
 import pytest
 
-import full
-from nodes import BUILD, UP_S, of_role, own_machines, recipe, wait_for
-from test_customer import OUTSIDE, free_port, lead
-
 import customers
+import full
 import old_server
 import peers
+from nodes import BUILD, UP_S, of_role, own_machines, recipe, wait_for
+from outside_world import OUTSIDE, free_port, lead
 
 LINKS = 5
 TOOLS = """set -e; cd /home/ann; export MYSQL_PWD='%s'

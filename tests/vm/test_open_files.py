@@ -8,7 +8,7 @@ One small VM has the kernel of the images, NFS and the real site-limits (open_fi
 
 import pytest
 
-from test_durability import boot, initrd, lines_until, make_parts
+from small_vm import boot, initrd, lines_until, make_parts
 
 CLUSTER = """\
 cluster = test

@@ -5,7 +5,7 @@ import json
 import os
 
 from nodes import own_machines, wait_for
-from test_customer import ORDER_S, OUTSIDE, PAGES, World, kind, ordered
+from outside_world import ORDER_S, OUTSIDE, PAGES, World, kind, ordered
 
 
 def test_a_certificate_is_shown_and_an_hourly_limit_outlasts_a_power_cut(tmp_path):

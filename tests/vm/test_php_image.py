@@ -10,10 +10,10 @@ import sys
 
 import pytest
 
-from test_image import BINARY, TOP, images  # noqa: F401
+from baked_images import BINARY, TOP, images  # noqa: F401
 
 sys.path.append(str(TOP / "tests/system"))
-from test_sandbox import Site, shipped  # noqa: E402
+from sandboxed_site import Site, shipped  # noqa: E402
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root that may make namespaces")
 

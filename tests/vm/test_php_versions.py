@@ -4,8 +4,8 @@ import pathlib
 import re
 
 from nodes import of_role, own_machines, wait_for
-from test_sites import apply, says
 from visitors import Visitors
+from vm_settings import apply, says
 
 CACHE_MIB = 256
 NUMBER = "PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION"

@@ -8,8 +8,8 @@ import time
 import pytest
 
 from nodes import BOOT_S, NODES, SHARES, at_once, longer_timers, of_role, own_machines, recipe, wait_for
-from test_sites import SITE, apply
 from visitors import Visitors
+from vm_settings import SITE, apply
 
 ADDRESS6 = socket.inet_pton(socket.AF_INET6, recipe.ADDRESS6).hex()
 PAGES = "php-cgi@a.example"

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from test_durability import make_parts, story, with_stock_module
+from small_vm import make_parts, story, with_stock_module
 
 pytestmark = pytest.mark.parametrize("stock", [False, pytest.param(True, marks=with_stock_module)])
 

@@ -2,22 +2,18 @@
 
 import contextlib
 import http.client
-import os
 import pathlib
 import re
-import sys
 import time
 
 import pytest
 
+import peers
 import rented_copy
 from cloud import BOOT_S, OPERATOR, address_of, private_card, stock_debian
 from hosting import SITE, get
 from nodes import TOP, wait_for
 from rented import TWO_DISKS
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-import peers  # noqa: E402
 
 
 @pytest.fixture(scope="module")

@@ -7,13 +7,7 @@ import threading
 import time
 
 from nodes import recipe, wait_for
-
-SITE = f"""
-[share c.example]
-address = nfs-a
-seed = {recipe.SITE_IN_IMAGE}/b.example
-user = 1023
-"""
+from vm_settings import SITE, apply, says
 
 
 class Visitor:
@@ -74,20 +68,6 @@ class Visitor:
         self.over.set()
         for thread in self.threads:
             thread.join()
-
-
-def apply(cluster, text):
-    """Returns when it was over."""
-    path = os.path.join(cluster.directory, "cluster.conf")
-    with open(path, "w", encoding="ascii") as file:
-        file.write(text)
-    print(cluster.demo("apply", path).stderr)  # what each node did, for the report of a failure
-    return time.monotonic()
-
-
-def says(cluster, path, host="c.example"):
-    status, body = cluster.get(path, host)
-    return body if status == 200 else None
 
 
 def comes_changes_and_goes(cluster, before, measured):

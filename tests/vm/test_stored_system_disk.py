@@ -6,7 +6,7 @@ import pytest
 
 from cloud import BOOT_S, Cloud, released_package, run
 from nodes import wait_for
-from test_disk import invitation, rent_pair
+from rented_pair import invitation, rent_pair
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
 

@@ -4,8 +4,8 @@ import json
 import mmap
 import os
 
+from data_pair import wait_for_pair
 from nodes import of_role, wait_for
-from test_5_storage import wait_for_pair
 
 BLOCK = 4096
 
