@@ -196,6 +196,34 @@ static void a_disk_that_stalls_or_has_nothing_to_do_does_not(void **state)
 	}
 }
 
+/* A rented disk has bad seconds. It gets as much patience as one that does nothing at all. */
+static void a_disk_may_crawl_as_long_as_it_may_be_silent(void **)
+{
+	struct disk_crawl crawl = {.patience_ms = 6000};
+	struct disk_counts counts = {.done = 1000, .waiting = 3};
+	uint64_t now_ms = 10000;
+
+	disk_crawl_look(&crawl, &counts, now_ms);
+	assert_false(works(&crawl, &counts, &now_ms, 6000 / DISK_CRAWL_MS - 1, 2));
+	assert_true(works(&crawl, &counts, &now_ms, 1, 2));
+}
+
+/* On a starved host, a new cluster gave up a healthy disk while it installed its database. */
+static void a_starved_processor_is_no_slow_disk(void **)
+{
+	struct disk_crawl crawl = {0};
+	struct disk_counts counts = {.done = 1000, .waiting = 1};
+	uint64_t now_ms = 10000;
+
+	for (unsigned i = 0; i < 100; i++) {
+		counts.done++;
+		counts.active_ms += DISK_LOOK_MS + 60;
+		crawl.late_ms += 60;
+		assert_false(disk_crawl_look(&crawl, &counts, now_ms += DISK_LOOK_MS + 60));
+	}
+	assert_true(works(&crawl, &counts, &now_ms, DISK_CRAWLS + 1, 2));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -207,6 +235,8 @@ int main(void)
 		cmocka_unit_test(a_disk_that_hardly_works_crawls),
 		cmocka_unit_test(it_takes_as_long_to_notice_whenever_it_begins),
 		cmocka_unit_test(a_disk_that_stalls_or_has_nothing_to_do_does_not),
+		cmocka_unit_test(a_disk_may_crawl_as_long_as_it_may_be_silent),
+		cmocka_unit_test(a_starved_processor_is_no_slow_disk),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

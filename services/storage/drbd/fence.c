@@ -141,9 +141,12 @@ static void look_at_disk(struct fencer *f)
 	struct disk_counts counts = {0};
 	char line[256] = "";
 
-	if (now_ms <
-	    disk_silence_next_ms(&f->silence, f->silence.silent_ms < limit_ms ? limit_ms : last_ms))
+	const uint64_t due_ms = disk_silence_next_ms(
+		&f->silence, f->silence.silent_ms < limit_ms ? limit_ms : last_ms);
+	if (now_ms < due_ms)
 		return;
+	f->crawl.late_ms += now_ms - due_ms;
+	f->crawl.patience_ms = limit_ms;
 	FILE *file = fopen(f->disk, "re");
 	if (file && !(fgets(line, sizeof(line), file) && disk_counts_read(&counts, line)))
 		counts = (struct disk_counts){0};

@@ -79,18 +79,21 @@ void disk_pace_look(struct disk_pace *pace, const struct disk_counts *counts, ui
 bool disk_crawl_look(struct disk_crawl *crawl, const struct disk_counts *counts, uint64_t now_ms)
 {
 	const uint64_t done = counts->done - crawl->since.done;
+	const unsigned enough = MAX(DISK_CRAWLS, crawl->patience_ms / DISK_CRAWL_MS);
 
 	/* A turn ends early in which enough was done: the next one begins when the disk falls sick. */
 	if (crawl->since_ms != 0 && now_ms - crawl->since_ms < DISK_CRAWL_MS &&
 	    done <= DISK_CRAWL_DONE)
-		return crawl->turns >= DISK_CRAWLS;
+		return crawl->turns >= enough;
 	const uint64_t active_ms = (uint32_t)(counts->active_ms - crawl->since.active_ms);
-	const bool busy = 100 * active_ms >= DISK_CRAWL_BUSY * (now_ms - crawl->since_ms);
+	const bool busy = 100 * (active_ms - MIN(active_ms, crawl->late_ms)) >=
+			  DISK_CRAWL_BUSY * (now_ms - crawl->since_ms);
 	if (crawl->since_ms == 0 || !busy || done > DISK_CRAWL_DONE)
 		crawl->turns = 0;
 	else if (done > 0)
 		crawl->turns++;
 	crawl->since = *counts;
 	crawl->since_ms = now_ms;
-	return crawl->turns >= DISK_CRAWLS;
+	crawl->late_ms = 0;
+	return crawl->turns >= enough;
 }

@@ -20,9 +20,9 @@
 #define DISK_PACE_MS 10000
 #define DISK_SLOW_MS 300
 /* A disk crawls that is busy for DISK_CRAWL_BUSY percent of the time, and does no more than
- * DISK_CRAWL_DONE requests, in each of DISK_CRAWLS turns of DISK_CRAWL_MS. Even such a one rests
- * between an answer and the next request. A stall in which it does nothing is no such turn: that is
- * a silence, and may pass. */
+ * DISK_CRAWL_DONE requests, in each of at least DISK_CRAWLS turns of DISK_CRAWL_MS. Even such a one
+ * rests between an answer and the next request. A stall in which it does nothing is no such turn:
+ * that is a silence, and may pass. */
 #define DISK_CRAWL_BUSY 75
 #define DISK_CRAWL_MS	500
 #define DISK_CRAWL_DONE 4
@@ -55,6 +55,8 @@ struct disk_crawl {
 	struct disk_counts since; /* at since_ms */
 	uint64_t since_ms;	  /* the beginning of this turn; 0: none has begun */
 	unsigned turns;		  /* in a row */
+	uint64_t late_ms;	  /* in this turn, the looks together; the caller adds to it */
+	uint32_t patience_ms;	  /* set by the caller: the turns last at least so long */
 };
 
 /* What a file `stat` of a block device says. */
@@ -69,7 +71,8 @@ uint64_t disk_silence_next_ms(const struct disk_silence *silence, uint32_t limit
 
 void disk_pace_look(struct disk_pace *pace, const struct disk_counts *counts, uint64_t now_ms);
 
-/* Whether it crawls. */
+/* Whether it crawls. A machine that waits for its processor takes the disk's responses late too, so
+ * late_ms does not count as the disk's time. */
 bool disk_crawl_look(struct disk_crawl *crawl, const struct disk_counts *counts, uint64_t now_ms);
 
 #endif
