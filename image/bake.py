@@ -52,6 +52,8 @@ COMMAND_LINE = [
     "no_timer_check",
     # The self tests of every cipher and checksum: half of the instructions of a boot.
     "cryptomgr.notests",
+    # A node has no tracefs, and the jitter generator serves only FIPS mode. Together a tenth of a boot's instructions.
+    "initcall_blacklist=jent_mod_init,trace_eval_init,tracer_init_tracefs,ftrace_check_for_weak_functions",
     # Nobody reads it here; without it, calls that a filter refuses can be counted (src/process/denied.h).
     "audit=0",
     # With huge pages, each small service takes 2 to 8 MiB more.
@@ -256,7 +258,7 @@ def bake(options):
 
     with open(os.path.join(cache, "image.lock"), "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        step(f"{role}: packages")
+        step(f"{role}: choosing and unpacking Debian's packages")
         files = ["common", *["common+disk"] * options.disk, role, *(f"{role}+{part}" for part in options.parts)]
         wanted = list({package for file in files for package in packages.get("image-" + file, [])})
         image = Image(Debs(cache, "+".join([role, *options.parts, *["disk"] * options.disk]), wanted, update=options.update, say=step))
@@ -272,7 +274,9 @@ def bake(options):
         unfit = kernel_record.get("Unfit", "")
         disk_tools = Tools(cache, image.debs.other("disk-tools", packages["image-disk-tools"])) if options.disk else None
 
-    step(f"{role}: files and kernel modules")
+    step(f"{role}: adding the kernel modules")
+    if image.has_php:
+        modules.traced.add("nfsv4")  # services/php/limits/meters.c
     put_modules(image.tree, modules, names)
     if options.disk:
         image.tree.file("/image/drivers", disk.drivers(modules, names))
@@ -289,7 +293,7 @@ def bake(options):
     for source, _, destination in additions:
         image.add(source, destination)
 
-    step(f"{role}: initrd ({options.compress})")
+    step(f"{role}: compressing {sum(len(data) for _, data, _ in image.tree.nodes.values()) / 1e6:.0f} MB of files")
     initrd, memory_mib = initrd_of(image, modules, COMPRESSORS[options.compress], cache)
     os.makedirs(options.out, exist_ok=True)
     shutil.copyfile(vmlinuz, os.path.join(options.out, "vmlinuz"))
@@ -301,7 +305,7 @@ def bake(options):
     write(os.path.join(options.out, "manifest"), manifest(image, options, sizes, memory_mib))
     disk.remove(options.out)
     if disk_tools:
-        step(f"{role}: disk")
+        step(f"{role}: writing the disk")
         disk.write(options.out, disk_tools,
                    disk.Content(options.profile, options.parts, memory_mib, seed, disk.drivers(modules, names), program,
                                 modules.version, unfit))

@@ -9,7 +9,7 @@ import os
 import pathlib
 import tempfile
 
-from . import BakeError
+from . import BakeError, ftrace
 from .command import run
 
 # BTF only serves BPF tools. The signature goes with it: checking one costs more than loading the
@@ -66,6 +66,7 @@ class Modules:
             self.builtin_text = file.read()
         self.builtin = {_canonical(os.path.basename(line)[:-3]) for line in self.builtin_text.split()}
         self.info = {}
+        self.traced = set()  # the modules that stay open to kprobes
 
     def replace(self, name, path):
         self.replaced[_canonical(name)] = path
@@ -122,8 +123,9 @@ class Modules:
 
     def stripped(self, name):
         """The bytes of a module without what is of no use at run time."""
+        traced = name in self.traced
         with tempfile.NamedTemporaryFile(suffix=f"-{name}.ko") as whole, tempfile.NamedTemporaryFile(suffix=".ko") as out:
             whole.write(self.read(name))
             whole.flush()
-            run([self.tools.path("/usr/bin/x86_64-linux-gnu-objcopy"), *STRIP, whole.name, out.name])
-            return out.read()
+            run([self.tools.path("/usr/bin/x86_64-linux-gnu-objcopy"), *STRIP, *([] if traced else ftrace.STRIP), whole.name, out.name])
+            return out.read() if traced else ftrace.without_calls(out.read())

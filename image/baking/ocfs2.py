@@ -81,16 +81,20 @@ def _headers(debs, version, release, where):
     return headers
 
 
-def _source(debs, version, where, module):
-    """The module's folder of the kernel source under `where`."""
-    record = _package(debs, lambda n: n.startswith("linux-source-"), "linux-source", version)
-    package = debs.root(record)
-    tar = os.path.join(package, "usr/src", record["Package"] + ".tar.xz")
-    run(["tar", "-I", "xz -T0", "-xf", tar, "-C", where, "--strip-components=1",
-         *(f"{record['Package']}/{name}" for name in (FOLDERS[module], "fs/internal.h"))])
-    # 130 MB that nobody needs any more; the .deb stays.
-    shutil.rmtree(package)
-    return os.path.join(where, FOLDERS[module])
+def _source(debs, version: str, step) -> str:
+    """The modules' folders of the kernel source. They are kept: the whole archive must be decompressed to find them."""
+    kept = os.path.join(debs.cache, "kernel", "source-" + version.replace(":", "%3a"))
+    if not os.path.isdir(kept):
+        step("kernel: unpacking its source (once)")
+        record = _package(debs, lambda n: n.startswith("linux-source-"), "linux-source", version)
+        package = debs.root(record)
+        with tempfile.TemporaryDirectory(dir=os.path.dirname(kept)) as half:
+            run(["tar", "-I", "xz -T0", "-xf", os.path.join(package, "usr/src", record["Package"] + ".tar.xz"), "-C", half,
+                 *(f"{record['Package']}/{name}" for name in (*FOLDERS.values(), "fs/internal.h"))])
+            os.rename(os.path.join(half, record["Package"]), kept)
+        # 130 MB that nobody needs any more; the .deb stays.
+        shutil.rmtree(package)
+    return kept
 
 
 def apply(patch, where):
@@ -108,11 +112,13 @@ def build(cache, debs, version, release, step, module):
     if os.path.exists(done + ".unfit"):
         with open(done + ".unfit", encoding="utf-8") as file:
             raise Unfit(file.read())
-    step(f"{module}: building the patched module (kernel {version}; once, about a minute)")
     os.makedirs(os.path.dirname(done), exist_ok=True)
+    pristine = _source(debs, version, step)
+    step(f"kernel: compiling {module} with our fixes ({list(FOLDERS).index(module) + 1} of {len(FOLDERS)}; once for kernel {version})")
     with tempfile.TemporaryDirectory(dir=os.path.dirname(done)) as where:
         headers = _headers(debs, version, release, where)
-        source = _source(debs, version, where, module)
+        shutil.copytree(pristine, where, dirs_exist_ok=True)
+        source = os.path.join(where, FOLDERS[module])
         try:
             for patch in PATCHES[module]:
                 apply(patch, where)
