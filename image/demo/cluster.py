@@ -383,7 +383,7 @@ class Cluster:
         except FileNotFoundError:
             pass
         os.makedirs(directory, exist_ok=True)
-        say(f"baking the image for role {role}")
+        say(f"building the {role} image ({ROLES.index(role) + 1} of {len(ROLES)})")
         command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--older-kernel", "--out", directory]
         command += [] if self.plain else production.IMAGE_OPTIONS
         if role == "data" and wants_database(self.shares):
@@ -394,9 +394,10 @@ class Cluster:
             command += ["--add", f"{PHP_PROGRAM}:/usr/lib/{os.path.basename(PHP_PROGRAM)}"]
         if role == "data" and self.app:
             command += ["--add", f"{self.app_share.folder}:{SITE_IN_IMAGE}/{self.app_share.name}"]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              check=False)
-        if done.returncode != 0:
-            raise DemoError(f"{' '.join(command)}: exit code {done.returncode}\n{done.stdout.rstrip()}")
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as baker:
+            for line in baker.stdout:
+                say(line.rstrip())
+        if baker.returncode != 0:
+            raise DemoError(f"{' '.join(command)}: exit code {baker.returncode}")
         with open(stamp, "w", encoding="ascii") as file:
             file.write(inputs + "\n")

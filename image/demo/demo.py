@@ -9,7 +9,6 @@ import http.client
 import io
 import json
 import os
-import queue
 import select
 import shutil
 import signal
@@ -17,7 +16,6 @@ import socket
 import subprocess
 import sys
 import tarfile
-import threading
 import time
 
 import agent
@@ -26,6 +24,7 @@ import console
 import host as hosts
 import machine as machines
 from progress import Progress
+from startup import Startup, advice, first_machines, phase_of
 from state import Busy, DemoError, Interrupted, State, TooSmall, boot_id, interrupts
 
 USAGE = f"""\
@@ -65,7 +64,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
   --app APP             an application instead of the demo's pages: dokuwiki or wordpress, from Debian's packages, or a folder of your own
   --site DIR            a directory of shares, one directory a host name (image/demo/site)
   --images DIR          boot DIR/{{data,php,web}} instead of baking them
-  --deadline SECONDS    for `up` and `apply` (300, with an application 1200)
+  --deadline SECONDS    the most that `up` waits (while there is progress), `apply` (1200) and a power-off (120)
   --database            each site has a database: MariaDB on the data nodes. Also where an application asks for one
   --sites N             add small sites up to N, as s7.example. They rest while unused, and the application gets a page cache
   --plain               a new demo lacks the settings of `cluster create`: no tunnel, no nginx, sites that never rest, a lease of 1 s.
@@ -74,8 +73,7 @@ usage: {os.environ.get("CALLED", "./build.sh")} demo [--state DIR] [--port N] [-
                         other web node is alive and ready; `ctl host ARG…` asks it. --no-cold-spare: a later `up` without
 """
 
-UP_SECONDS = 300
-APP_SECONDS = 1200  # some thousand files go into the share first
+APPLY_SECONDS = 1200
 POWER_OFF_SECONDS = 120  # an emulated data node with a full cache needs a minute to unmount
 SITE_SECONDS = 10  # for one answer of the site
 FIRST_PAGE_SECONDS = 90  # of an application, which is compiled for it: each further request would do that beside it, and all take longer
@@ -118,7 +116,7 @@ class Demo:
         self.spare = self.cluster.spare()
         self.switch = self.state.process("switch")
         self.switch_child = None
-        self.up_seconds = options.deadline or (APP_SECONDS if self.cluster.app else UP_SECONDS)
+        self.deadline_s = options.deadline
         self.off_seconds = options.deadline or POWER_OFF_SECONDS
 
     def _kept(self):
@@ -269,7 +267,7 @@ class Demo:
             self.spare = self.cluster.spare()
             self.cluster.prepare(progress.say)
 
-    def start_all(self, progress):
+    def start_first(self, progress):
         self.choose_network()
         self.prepare(progress)
         self.start_switch()
@@ -277,10 +275,10 @@ class Demo:
         accel = machines.accelerator(self.state, boot_id())
         sizes = " or ".join(str(mib) for mib in sorted({machine.memory_mib for machine in self.permanent()}))
         progress.say(f"{len(self.permanent())} machines of {sizes} MiB, {accel.kind.upper()}")
-        for machine in self.permanent():
+        for machine in first_machines(self.permanent()):
             if not machine.running():
                 machine.start(accel)
-            progress.set(machine.name, "starting")
+        return Startup(self, progress, accel)
 
     def phase(self, machine, timeout=3):
         """How far a machine is, in the words of progress.py, and a detail."""
@@ -325,64 +323,9 @@ class Demo:
         data = services("data")
         if not any(service["name"].startswith("database-tend@") and service["state"] == "ready" for service in data):
             return False
-        # Release 1.2.0 has no such service, and publishes no names.
-        publishes = any(service["name"].startswith("database-limits@") and service["state"] == "ready" for service in data)
-        return not publishes or all(
+        return all(
             service["state"] == "ready" and "not published" not in str(service)
             for service in services("php") if service["name"].startswith(("database-name@", "php-cgi@")))
-
-    def watch(self, machine, changes, stop):
-        """Thread: puts (machine, phase, detail) into the queue as the machine comes up."""
-        while not stop.is_set() and machine.running():
-            status = self.node_status(machine, self.up_seconds)  # waits in the port until the machine reads it
-            if status is not None:
-                phase, detail = phase_of(status)
-                changes.put((machine, phase, detail))
-                if phase == "ready":
-                    return
-            stop.wait(1)
-
-    def watch_site(self, changes, stop):
-        """Thread: puts (None, status, reason) each time the site was asked."""
-        answer = None
-        while not (answer and answer < 400) and not stop.wait(0.5):
-            answer, reason = self.site_answers()
-            if answer and answer < 400 and not self.has_databases():
-                answer, reason = 503, "its databases are being made"
-            changes.put((None, answer, reason))
-
-    def wait_up(self, progress, seconds):
-        """Returns when the site answers 200. The machines may still be busy behind it; status tells."""
-        deadline = time.monotonic() + seconds
-        changes, stop = queue.SimpleQueue(), threading.Event()
-        asking, last, watched = False, "not asked yet", {}
-        try:
-            while time.monotonic() < deadline:
-                with contextlib.suppress(queue.Empty):
-                    machine, phase, detail = changes.get(timeout=0.25)
-                    if machine:
-                        progress.set(machine.name, phase, detail)
-                    elif phase and phase < 400:
-                        return
-                    else:
-                        last = f"{phase or ''} {detail}".strip()
-                for machine in self.permanent():
-                    pid = machine.process.pid()
-                    if pid and pid != watched.get(machine):
-                        watched[machine] = pid
-                        interrupts.start_thread(self.watch, machine, changes, stop)
-                    elif not pid:
-                        self.accept_off(machine)
-                        progress.set(machine.name, "off")
-                    if progress.phases[machine.name][0] in ("off", "starting") and pid and machine.has_spoken():
-                        progress.set(machine.name, "kernel")
-                # Not before web1 is ready: its socket would take the requests, and it would have them all to answer.
-                if not asking and (progress.phases["web1"][0] == "ready" or progress.elapsed() > max(60, seconds / 2)):
-                    asking = True
-                    interrupts.start_thread(self.watch_site, changes, stop)
-        finally:
-            stop.set()
-        raise DemoError(self.report(f"the site does not answer 200 after {seconds} s: {last}"))
 
     def accept_off(self, machine):
         """Other commands may switch machines off while the site is waited for; what has ended by itself is an error."""
@@ -399,7 +342,8 @@ class Demo:
             phase, detail = self.phase(machine)
             if phase != "ready":
                 lines.append(f"{machine.name}: {phase} {detail}".rstrip())
-                lines += ["    | " + line for line in machine.last_lines()]
+                status = phase == "services" and self.node_status(machine, SITE_SECONDS)
+                lines += advice(machine.name, status) if status else ["    | " + line for line in machine.last_lines()]
         return "\n".join(lines)
 
     def up(self):
@@ -410,8 +354,8 @@ class Demo:
         try:
             with self.state.locked():
                 before = self.running()
-                self.start_all(progress)
-            self.wait_up(progress, self.up_seconds)
+                startup = self.start_first(progress)
+            startup.wait()
             with self.state.locked(wait=True):
                 self.start_host(progress)
             self.cluster.set_up(self.port, progress.say)
@@ -515,20 +459,6 @@ class Demo:
         poll.poll()
         os.close(fd)
         say("powered off from elsewhere")
-
-
-def phase_of(status):
-    """Of the answer of `supervisor status --json`: the phase, and what is not ready though it is wanted."""
-    if status.get("ready"):
-        return "ready", ""
-    services = [service for service in status.get("services", ()) if service.get("wanted", True)]
-    late = [service for service in services if service.get("state") != "ready"]
-    busy = [service["name"] for service in late if service.get("state") != "waiting"]
-    failed = [service["name"] for service in late if service.get("state") == "failed"]
-    detail = f"{len(services) - len(late)}/{len(services)}"
-    if failed:
-        return "services", f"{detail} failed: {' '.join(failed)}"
-    return "services", f"{detail} {' '.join(busy)}".rstrip()
 
 
 def build_switch(build):
@@ -662,7 +592,7 @@ def verb_apply(demo, words):
         if status and (phase_of(status)[0] == "ready" or ("settings-store", "ready") in [(s["name"], s["state"]) for s in status["services"]]):
             try:
                 return agent.request(demo.state, machine.ctl_ports, agent.FEED, agent.arguments(["apply", "-", "--yes"]), pass_on,
-                                     demo.up_seconds, source=content)
+                                     demo.deadline_s or APPLY_SECONDS, source=content)
             except agent.NoAnswer as error:  # a machine that resets itself keeps its ports open
                 raise DemoError(f"{machine.name}: {error}; the file may or may not be applied: apply it again") from error
     raise DemoError("no data machine is ready")

@@ -1,10 +1,11 @@
-"""What `up` tells: a line a machine on a terminal, kept up to date; elsewhere a line for each change."""
+"""What `up` tells: a line a machine on a terminal, kept up to date; elsewhere a line for each step."""
 
 import sys
 import time
 
 PHASES = ("off", "starting", "kernel", "services", "ready")
 BAR = 10
+AGAIN_S = 30  # a step that only advances its count is printed so seldom
 
 
 class Progress:
@@ -16,6 +17,7 @@ class Progress:
         self.phases = {name: ("off", "", 0.0) for name in names}
         self.started = time.monotonic()
         self.drawn = 0
+        self.printed = {}
 
     def elapsed(self):
         return time.monotonic() - self.started
@@ -33,7 +35,10 @@ class Progress:
         if self.live:
             self._erase()
             self._draw()
-        else:
+            return
+        step, (before, at) = (phase, detail.partition(" ")[2]), self.printed.get(name, (None, 0))
+        if step != before or self.elapsed() - at > AGAIN_S:
+            self.printed[name] = step, self.elapsed()
             self.out.write(f"{self.elapsed():6.1f} s  {name:8} {phase} {detail}".rstrip() + "\n")
             self.out.flush()
 

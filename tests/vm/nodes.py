@@ -43,7 +43,7 @@ DEADLINE_S = 120
 BOOT_S = 300  # all that a machine runs is translated first
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
-UP_S = 2400  # to bake the images too. The demo has a deadline of its own for the machines, at which it tells what they wait for
+UP_S = 2400  # to bake the images too. The demo itself gives up when nothing moves, and tells what the machines wait for
 FIRMWARE_S = 3
 NICE = 5
 
@@ -193,18 +193,18 @@ class Cluster:
     def up_with(self, app, *options):
         """An application in place of the tests' site, installed if it has an installer."""
         self.choose_port()
-        self.demo("--port", str(self.port), "--app", app, "--deadline", "1500", *self.kind(), *options, "up", timeout=UP_S)
+        self.demo("--port", str(self.port), "--app", app, *self.kind(), *options, "up", timeout=UP_S)
         self.wait_home(600)
 
     def up(self, *options):
         self.choose_port()
         self.database = "--database" in options
-        return self.demo("--port", str(self.port), "--site", self.site, "--deadline", "1200", *self.kind(), *options, "up", timeout=UP_S)
+        return self.demo("--port", str(self.port), "--site", self.site, *self.kind(), *options, "up", timeout=UP_S)
 
     def boot_with_sites(self, count):
         """On the same disks."""
         self.demo("down", timeout=UP_S)
-        self.demo("--sites", str(count), "--deadline", "1500", "up", timeout=UP_S)
+        self.demo("--sites", str(count), "up", timeout=UP_S)
         self.wait_home(600)
 
     def wait_seeds(self, count):
