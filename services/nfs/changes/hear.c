@@ -31,6 +31,8 @@
 #define AGAIN_MS    1000
 #define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
 #define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
+#define LISTING_MS 1000
+#define LISTING_SHARE 10
 #define BOOTING_MS  6000 /* more than a try that times out, and the next one */
 
 #define EXIT_MISLED 3 /* of an asker: the site's cache is wrong, and must be dropped */
@@ -110,6 +112,22 @@ static bool is_wrongly_missing(const char *path)
 	return entry && changes_stamp(AT_FDCWD, path, stamp) < 0 && errno == ENOENT;
 }
 
+/*
+ * A site with a huge directory must not make its node list it for each file that comes and goes.
+ * The listings of one asker get a second, and a tenth of the time from then on.
+ */
+static bool is_wrongly_missing_in_budget(const char *path)
+{
+	static uint64_t paid_ms; /* when the past listings are paid for */
+	const uint64_t begun_ms = loop_now_ms();
+
+	if (paid_ms > begun_ms + LISTING_SHARE * LISTING_MS)
+		return false;
+	const bool wrong = is_wrongly_missing(path);
+	paid_ms = MAX(paid_ms, begun_ms) + LISTING_SHARE * (loop_now_ms() - begun_ms);
+	return wrong;
+}
+
 /* A record is a stamp, a space and a path. False: asking does not correct the cache. */
 static bool revalidate(const char *record)
 {
@@ -118,7 +136,7 @@ static bool revalidate(const char *record)
 	char cached[CHANGES_STAMP_BYTES];
 
 	if (length > 0 && changes_stamp(AT_FDCWD, path, cached) < 0 && errno == ENOENT)
-		return !is_wrongly_missing(path);
+		return !is_wrongly_missing_in_budget(path);
 	if (length == 0 || strlen(cached) != length || memcmp(cached, record, length) != 0)
 		ask_server(path);
 	return true;
