@@ -15,6 +15,7 @@ import tempfile
 
 import application
 import host
+import outside
 import production
 from access import Access
 from application import Share
@@ -43,7 +44,7 @@ DATA_MEMORY_MIB = int(os.environ.get("DEMO_DATA_MEMORY", "0"))  # 0: just enough
 PHP_MEMORY_MIB = int(os.environ.get("DEMO_PHP_MEMORY", "0"))
 LARGE_PHP = os.environ.get("DEMO_LARGE_PHP") == "yes"  # as with --app
 DATA_PROCESSORS = int(os.environ.get("DEMO_DATA_PROCESSORS", "1"))
-RESTIC = ["restic"] if os.environ.get("DEMO_RESTIC") == "yes" else []  # in a data image that has MariaDB
+RESTIC = os.environ.get("DEMO_RESTIC") == "yes"  # for a test's own backup server
 SPARE = "web2"  # with --cold-spare
 DATABASE = "database = yes"  # of a share
 NAMES_DATA_NODE = "idle-stop = never  # only such a site has .served-by, which the sample page shows"
@@ -106,8 +107,9 @@ def cluster_file(keys, sites, php_version=None, top=(), tunnel=None, earlier=Non
         lines += [f"hold = {HOLD}"] if HOLD else []
         if role == "web" and not tunnel:
             lines.append(f"address6 = {ADDRESS6}/64")
+    section = "share" if earlier and "\n[share " in earlier else "site"  # a stored demo keeps its file
     for index, share in enumerate(sites):
-        lines += ["", f"[share {share.name}]", f"address = {'nfs-b' if index % 2 else 'nfs-a'}",
+        lines += ["", f"[{section} {share.name}]", f"address = {'nfs-b' if index % 2 else 'nfs-a'}",
                   f"seed = {SITE_IN_IMAGE}/{share.name}", f"user = {USER + index}", f"port = {PORT + index}",
                   *(production.site_lines(share.lines, earlier) if tunnel else share.lines)]
         lines += [production.HOST_NAMES] if tunnel and index == 0 else []
@@ -134,6 +136,7 @@ class Cluster:
         earlier = self._earlier_file()
         self.plain = wants_plain if earlier is None else "tunnel-key" not in earlier
         self.needs_reset = wants_plain and not self.plain
+        self.has_outside = not self.plain and not images and outside.is_wanted(earlier)
         self.site = os.path.abspath(site or SITE) if site or not app else None
         self.app = application.place(app) if app else None
         self.shares = []  # known when prepared
@@ -156,6 +159,8 @@ class Cluster:
         machine = kind(self.state, name, role, number, self.image(role), disks)
         if role == "data" and (self.database or self.app):  # an application's file can ask for a database too
             machine.memory_mib += 128  # for the server's program, and its tables
+        if role == "data" and self.has_outside:
+            machine.memory_mib += outside.MORE_MEMORY_MIB
         if role == "php" and (self.app or LARGE_PHP):
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
@@ -315,7 +320,7 @@ class Cluster:
         tunnel = None if self.plain else {name: production.node_lines(f"{NETWORK}.{number}", pathlib.Path(self.state.cluster, f"{name}.conf"))
                                           for name, (_, number) in NODES.items()}
         text = cluster_file(keys, self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            self.access.cluster_lines(), tunnel, self._earlier_file())
+                            [*self.access.cluster_lines(), *(outside.CLUSTER_LINES if self.has_outside else ())], tunnel, self._earlier_file())
         text += small_sites(len(self.shares), self.count, self.database)
         changed = self._write_cluster_file(text)
         self._check_config()
@@ -324,6 +329,8 @@ class Cluster:
                 node = file.read()
             if wants_database(self.shares) and role != "web":
                 node += b"database-key = " + self._database_key() + b"\n"
+            if self.has_outside and role == "data":
+                node += outside.SECRETS
             content = io.BytesIO()
             with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as tar:
                 for member, data, mode in (("node.conf", node, 0o600), ("cluster.conf", text.encode(), 0o644)):
@@ -354,9 +361,12 @@ class Cluster:
         if done.returncode != 0:
             raise DemoError(done.stderr.strip().replace(directory, self.state.cluster))
 
+    def _parts(self, role):
+        return ["mariadb"] * wants_database(self.shares) + ["restic"] * (RESTIC or self.has_outside) if role == "data" else []
+
     def _inputs(self, role):
         """A hash over all that an image is made of: the program, the bakery, and for data the site."""
-        digest = hashlib.sha256(" ".join([DATABASE, *RESTIC]).encode() if role == "data" and wants_database(self.shares) else b"")
+        digest = hashlib.sha256(" ".join(self._parts(role)).encode())
         files = [os.path.join(self.build, "supervisor"), *([PHP_PROGRAM] if role == "php" and PHP_PROGRAM else [])]
         for path, directories, names in os.walk(os.path.join(TOP, "image")):
             directories[:] = sorted(d for d in directories if d not in ("demo", "__pycache__"))
@@ -386,8 +396,7 @@ class Cluster:
         say(f"building the {role} image ({ROLES.index(role) + 1} of {len(ROLES)})")
         command = [os.path.join(TOP, "image", "bake.sh"), f"--profile={role}", "--older-kernel", "--out", directory]
         command += [] if self.plain else production.IMAGE_OPTIONS
-        if role == "data" and wants_database(self.shares):
-            command += ["--with", "mariadb", *RESTIC]
+        command += [f"--with={part}" for part in self._parts(role)]
         if role == "data":
             command += ["--add", f"{self.site or SITE}:{SITE_IN_IMAGE}", "--add", f"{SMALL_SITE}:{SITE_IN_IMAGE}-small"]
         if role == "php" and PHP_PROGRAM:

@@ -13,7 +13,7 @@ from progress import Progress
 from state import Busy, DemoError, interrupts
 
 STALL_S = 300  # without any progress
-HEAD_START_S = 30  # of data machines without progress: one that is alone needs the others' votes
+HEAD_START_S = 120  # of data machines without progress: one that is alone needs the others' votes
 POLL_S = 3  # each request starts a program on an emulated machine
 WRITTEN_BYTES = 1 << 20  # so much more on a disk is progress; a log grows more slowly
 
@@ -113,7 +113,7 @@ class Startup:
 
     def watch_site(self) -> None:
         """Thread: reports each response of the site until one is good."""
-        code = None
+        code: int | None = None
         while not (code and code < 400) and not self.stop.wait(0.5 if code is None else POLL_S):
             code, reason = self.demo.site_answers()
             if code and code < 400 and not self.demo.has_databases():

@@ -192,8 +192,7 @@ def test_foreground_ends_when_the_demo_is_taken_down_elsewhere(demo):
 
 
 def test_up_that_is_interrupted_leaves_nothing_running(demo):
-    for name in NODES:
-        demo.ill(name, "mute")
+    demo.ill("web1", "mute")
     process = demo.start("up")
     until(lambda: len(demo.pids()) == 7)
     process.send_signal(signal.SIGINT)
@@ -352,11 +351,56 @@ def test_machine_that_ends_is_reported_with_its_last_words(demo):
 def test_deadline_says_who_is_not_ready(demo):
     demo.ill("data2", "mute")
     demo.ill("web1", "mute")
+    demo.run("--deadline=1", "up", code=1)
+    until(lambda: demo.nodes()["php1"] == "ready" and demo.nodes()["web1"] == "kernel")
     _, errors = demo.run("--deadline=3", "up", code=1)
     assert "the site does not answer 200 after 3 s: not asked yet" in errors
     assert "data2: kernel\n    | kernel of data2" in errors and "web1: kernel" in errors
     assert "php1: " not in errors
     assert len(demo.pids()) == 7, "left as it is, to be looked at"
+
+
+def impatient(demo, **limits):
+    """The demo with other constants in startup.py."""
+    program = f"import sys, demo, startup; vars(startup).update({limits}); sys.exit(demo.main(sys.argv[1:]))"
+    demo.words[1:2] = ["-c", f"import sys; sys.path.insert(0, {str(DEMO.parent)!r}); {program}"]
+
+
+def test_the_other_machines_start_when_the_data_disk_is_mounted(demo):
+    impatient(demo, HEAD_START_S=3600, STALL_S=36000)
+    demo.ill("data2", "stuck")
+    waiting = demo.start("up")
+    until(lambda: "data2    services 1/2 mounting the data disk" in waiting.stderr.readline())
+    until(lambda: demo.nodes()["data1"] == "ready")
+    assert len(demo.pids()) == 3
+    demo.ill("data2")
+    waiting.communicate(timeout=60)
+    assert waiting.returncode == 0 and "off" not in demo.nodes().values()
+
+
+def test_a_data_machine_that_is_stuck_does_not_keep_the_voters_off(demo):
+    impatient(demo, HEAD_START_S=1)
+    demo.ill("data2", "stuck")
+    demo.run("up")
+    assert "off" not in demo.nodes().values()
+
+
+def test_up_waits_while_something_moves_and_then_names_the_service(demo):
+    demo.ill("data2", "stuck")
+    demo.ill("web1", "stuck")
+    demo.run("--deadline=1", "up", code=1)
+    until(lambda: demo.nodes()["data2"] == "services")
+    demo.run("cut", "web1")
+    impatient(demo, STALL_S=6)
+    waiting = demo.start("up")
+    with open(demo.state / "disks/data2-data.raw", "r+b", buffering=0) as disk:
+        for _ in range(20):
+            disk.write(b"x" * (1 << 20))
+            time.sleep(0.5)
+    assert waiting.poll() is None, "it gave up while a disk was being written"
+    _, errors = waiting.communicate(timeout=60)
+    assert waiting.returncode == 1 and "nothing has moved for 6 s" in errors
+    assert "    ocfs2: starting: no READY=1 from it\n    next: demo ctl data2 why; demo ctl data2 log ocfs2" in errors
 
 
 def test_two_commands_at_once_do_not_collide(demo):
@@ -465,14 +509,14 @@ def test_a_folder_with_an_application_is_the_only_site(demo, tmp_path):
     (tmp_path / "My Shop/index.php").write_bytes(b"<?php" + bytes(40 << 20))
     demo.run(f"--app={tmp_path}/My Shop", "up")
     text = (demo.state / "cluster/cluster.conf").read_text()
-    assert text.count("[share ") == 1 and "[share my-shop.example]\n" in text and "\nrewrite = front-controller\n" in text
+    assert text.count("[site ") == 1 and "[site my-shop.example]\n" in text and "\nrewrite = front-controller\n" in text
     assert (demo.state / "disks/php1-cache.raw").stat().st_size > 64 << 20
     demo.run("down")
     demo.run("up")
     assert text == (demo.state / "cluster/cluster.conf").read_text()
     demo.run("down")
     demo.run(f"--site={TOP}/image/demo/site", "up")
-    assert "[share a.example]" in (demo.state / "cluster/cluster.conf").read_text()
+    assert "[site a.example]" in (demo.state / "cluster/cluster.conf").read_text()
 
 
 def test_an_application_gets_a_new_demo_if_the_disks_are_too_small_and_the_earlier_one_is_kept(demo, tmp_path):
@@ -486,7 +530,7 @@ def test_an_application_gets_a_new_demo_if_the_disks_are_too_small_and_the_earli
     assert "demo down, then" in demo.run(app, "up", code=1)[1]
     demo.run("down")
     earlier = pathlib.Path(demo.run(app, "up")[1].partition("demo --state ")[2].split()[0])
-    assert "[share shop.example]" in (demo.state / settings).read_text() and (demo.state / disk).stat().st_size >= 280 << 20
+    assert "[site shop.example]" in (demo.state / settings).read_text() and (demo.state / disk).stat().st_size >= 280 << 20
     demo.run("down")
     demo.run(f"--state={earlier}", "up")
     demo.run(f"--state={earlier}", "down")

@@ -141,7 +141,8 @@ class Cluster:
     def demo(self, *words, code=0, timeout=400):
         """./build.sh demo WORDS. code=None: any."""
         kernel_faults.collect()
-        done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env={**self.environment, **os.environ},
+        environment = {"DEMO_OUTSIDE": "no", **self.environment, **os.environ}
+        done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env=environment,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
         if code is not None:
             assert done.returncode == code, f"demo {' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}"

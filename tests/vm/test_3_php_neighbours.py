@@ -15,7 +15,7 @@ from nodes import BOOT_S, NODES, PORTS, SHARES, of_role, wait_for
 SLICE = "/sys/fs/cgroup/supervisor/slice={}/{}"
 STUCK = "{}@a.example: killed: its site was stuck"
 PHP_CODE = 8 << 20
-GREEDY = "[share a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\n"
+GREEDY = "[site a.example]\ncron = * * * * * php greedy.php\nprocesses = 128\nmemory = 100M\n"
 
 
 def apply(cluster, text):
@@ -31,7 +31,7 @@ def change_the_site(cluster):
     with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
         before = file.read()
     try:
-        apply(cluster, before.replace("[share a.example]\n", GREEDY).replace("\nquota = 5G", "\nquota = 8M", 1))
+        apply(cluster, before.replace("[site a.example]\n", GREEDY).replace("\nquota = 5G", "\nquota = 8M", 1))
         yield
     finally:
         apply(cluster, before)

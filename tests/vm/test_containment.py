@@ -103,7 +103,7 @@ def test_a_site_gets_damaged_and_the_alarms_name_it(provider):
     provider.until("the new site", lambda: cluster.ctl("data1", "database", "access", DAMAGED).code == 0 and cluster.get("/", DAMAGED)[0] < 500)
     cluster.send("data1", DAMAGED, FILES)
     provider.until("its table", lambda: provider.sql("CREATE TABLE orders SELECT seq AS id FROM seq_1_to_100") == (200, "done"))
-    settings = provider.client("config").stdout.replace("\n[share wordpress.example]\n", "\n[share wordpress.example]\nbackup-exclude = /*\n")
+    settings = provider.client("config").stdout.replace("\n[site wordpress.example]\n", "\n[site wordpress.example]\nbackup-exclude = /*\n")
     cluster.apply(re.sub(r"(?m)^cluster = .*\n", rf"\g<0>backup = rest:http://{OUTSIDE}:8000/all\n", settings))
     provider.client("backup", "now", DAMAGED)
     provider.publish("before")

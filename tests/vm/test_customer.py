@@ -29,7 +29,7 @@ def orders(cluster, world):
     top = f"acme = https://{OUTSIDE}:14000/dir\nacme-root = {world.root}\nmail-relay = {OUTSIDE}:2525\n"
     site = f"cron = * * * * * php tick.php\nssh-key = {world.public}\n"
     path = world.directory / "cluster.conf"
-    path.write_text(top + text.replace("[share a.example]\n", f"[share a.example]\n{site}"), "ascii")
+    path.write_text(top + text.replace("[site a.example]\n", f"[site a.example]\n{site}"), "ascii")
     return cluster.demo("apply", str(path))
 
 

@@ -18,7 +18,7 @@ def test_a_certificate_is_shown_and_an_hourly_limit_outlasts_a_power_cut(tmp_pat
         cluster.wait_home()
         self_signed = cluster.certificate()
         with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
-            text = file.read().replace("[share a.example]\n", "[share a.example]\nmail = 2\n")
+            text = file.read().replace("[site a.example]\n", "[site a.example]\nmail = 2\n")
         top = f"acme = https://{OUTSIDE}:14000/dir\nacme-root = {world.root}\nmail-relay = {OUTSIDE}:2525\n"
         (tmp_path / "cluster.conf").write_text(top + text, "ascii")
         cluster.demo("apply", str(tmp_path / "cluster.conf"))

@@ -53,7 +53,7 @@ def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
         home = cluster.page("/who.php")["php"]
         assert "mprotect" not in cluster.do(home, "log", "php-cgi@a.example")
         both = pathlib.Path(cluster.state.cluster, "cluster.conf").read_text(encoding="ascii")
-        both = both.replace("[share a.example]\n", "[share a.example]\ncron = * * * * * php task.php\n")
+        both = both.replace("[site a.example]\n", "[site a.example]\ncron = * * * * * php task.php\n")
         with Visitors(cluster, timeout=120) as visitors:
             before = pinned_mib(cluster, home)
             apply(cluster, re.sub(r"php-version = .*\n", "", both))

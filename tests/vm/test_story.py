@@ -95,7 +95,7 @@ def test_sites_stay_apart_and_lose_nothing_when_a_machine_of_each_role_loses_its
         cluster.up("--database")
         cluster.wait_home()
         wait_for("the kernel's log", lambda: cluster.do("data1", "log", "kernel", "--grep=Linux version"))
-        cluster.apply(re.sub(r"(\[share b.example\][^[]*)htaccess = yes\n", r"\1", cluster.cluster_file()))
+        cluster.apply(re.sub(r"(\[site b.example\][^[]*)htaccess = yes\n", r"\1", cluster.cluster_file()))
         for site, server in (("a.example", "Apache"), ("b.example", "lighttpd")):
             cluster.send("data1", f"{site}/server", {".htaccess": b"DirectoryIndex own.txt\n", "own.txt": b"Apache", "index.html": b"lighttpd"})
             wait_for(f"{server} serves {site}", lambda: cluster.get("/server/", site) == (200, server) or time.sleep(1), BOOT_S)

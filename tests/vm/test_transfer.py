@@ -28,7 +28,7 @@ class Owner:
         self.tools = Tools(CACHE, Debs(CACHE, "test-rsync", ["rsync"]))
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{place}/key"], check=True)
         with open(f"{place}/key.pub", encoding="ascii") as public, open(f"{cluster.state.cluster}/cluster.conf", encoding="ascii") as file:
-            text = file.read().replace(f"[share {SITE}]\n", f"[share {SITE}]\nssh-key = {public.read()}")
+            text = file.read().replace(f"[site {SITE}]\n", f"[site {SITE}]\nssh-key = {public.read()}")
         with open(f"{place}/cluster.conf", "w", encoding="ascii") as file:
             file.write(text)
         cluster.demo("apply", f"{place}/cluster.conf")
