@@ -46,7 +46,7 @@ class Cluster(nodes.Cluster):
             state = nodes.state.State(folder)
             state.make()
             nodes.recipe.Cluster(state, nodes.BUILD, self.site, None, database="--database" in options, plain=self.plain).prepare(print)
-        super().up(*options)
+        super().up("--deadline", "1200", *options)
         self.first_features = self.features()
 
     def features(self):

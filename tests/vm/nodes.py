@@ -28,6 +28,7 @@ import kernel_faults
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("BUILD", os.path.join(TOP, "build"))
 DEMO = os.path.join(TOP, "image", "demo")
+os.environ["DEMO_OUTSIDE"] = "no"  # a test brings its own backup server and mail relay
 sys.path.insert(0, DEMO)
 import agent  # noqa: E402
 import cluster as recipe  # noqa: E402
@@ -141,8 +142,7 @@ class Cluster:
     def demo(self, *words, code=0, timeout=400):
         """./build.sh demo WORDS. code=None: any."""
         kernel_faults.collect()
-        environment = {"DEMO_OUTSIDE": "no", **self.environment, **os.environ}
-        done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env=environment,
+        done = subprocess.run([*self.command(words), "--state", self.state.path, *words], env={**self.environment, **os.environ},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False)
         if code is not None:
             assert done.returncode == code, f"demo {' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}"
