@@ -1,14 +1,10 @@
 """The demo as docs/start/demo.md shows it to a buyer: WordPress with the settings of a new site, its mail, a backup and a restore."""
 
-import os
-import sys
 import time
 
-from nodes import BOOT_S, TOP, own_machines, recipe, wait_for
-
-sys.path.append(os.path.join(TOP, "tests", "helpers"))
-from blog import Blogger  # noqa: E402
-from wiki import picture  # noqa: E402
+from blog import Blogger
+from nodes import BOOT_S, own_machines, recipe, wait_for
+from wiki import picture
 
 BLOG = "wordpress.example"
 
