@@ -26,14 +26,14 @@
 #include "src/site/site.h"
 #include "src/worker/worker.h"
 
-#define TELLERS_MAX 8
-#define HEARD_BYTES 65536
-#define AGAIN_MS    1000
-#define UNTOLD_MS   2000 /* so old may what is known be, as with actimeo=2: two beats */
-#define IDLE_MS	    5000 /* who has had nothing to ask for for so long ends */
-#define LISTING_MS 1000
+#define TELLERS_MAX   8
+#define HEARD_BYTES   65536
+#define AGAIN_MS      1000
+#define UNTOLD_MS     2000 /* so old may what is known be, as with actimeo=2: two beats */
+#define IDLE_MS	      5000 /* who has had nothing to ask for for so long ends */
+#define LISTING_MS    1000
 #define LISTING_SHARE 10
-#define BOOTING_MS  6000 /* more than a try that times out, and the next one */
+#define BOOTING_MS    6000 /* more than a try that times out, and the next one */
 
 #define EXIT_MISLED 3 /* of an asker: the site's cache is wrong, and must be dropped */
 
