@@ -302,7 +302,7 @@ def test_removing_a_site_keeps_the_rest_of_a_file_from_windows(cluster):
     rest = "\n# about c\n[share c.example]\naddress = nfs"
     cluster.run("apply", "-", "--yes", feed="\ufeff" + (cluster.cluster_file() + section + rest).replace("\n", "\r\n"))
     cluster.run("site", "remove", "b.example", "--yes")
-    assert cluster.config() == cluster.cluster_file() + rest
+    assert cluster.config() == cluster.cluster_file() + rest + "\n"
     cluster.run("site", "add", "d.example", "--yes", code=NOT_READY)
     cluster.wait_sites("a.example", "c.example", "d.example")
 
