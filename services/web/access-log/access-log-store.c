@@ -67,7 +67,7 @@ enum store_result access_log_store(const struct in_addr *node, size_t nodes, con
 				   const char *lines, size_t bytes)
 {
 	struct head head = {.bytes = htonl((uint32_t)bytes)};
-	bool absent = false;
+	bool absent = nodes == 0;
 
 	snprintf(head.site, sizeof(head.site), "%s", site);
 	for (size_t i = 0; i < nodes; i++) {

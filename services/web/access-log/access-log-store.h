@@ -16,7 +16,7 @@ enum store_result {
 	STORE_DONE = 'y',      /* one copy or both, on both disks */
 	STORE_FAILED = 'n',    /* or no response */
 	STORE_ELSEWHERE = '-', /* no node that responds serves the site now */
-	STORE_ABSENT,	       /* nor does any other, and one has no such service */
+	STORE_ABSENT,	       /* likewise, and one has no such service, or there is none */
 };
 
 /* For a web node. It tries each data node. */
