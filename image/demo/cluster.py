@@ -15,7 +15,7 @@ import tempfile
 
 import application
 import host
-import outside
+import host_servers
 import production
 from access import Access
 from application import Share
@@ -136,7 +136,7 @@ class Cluster:
         earlier = self._earlier_file()
         self.plain = wants_plain if earlier is None else "tunnel-key" not in earlier
         self.needs_reset = wants_plain and not self.plain
-        self.has_outside = not self.plain and not images and outside.is_wanted(earlier)
+        self.has_outside = not self.plain and not images and host_servers.is_wanted(earlier)
         self.site = os.path.abspath(site or SITE) if site or not app else None
         self.app = application.place(app) if app else None
         self.shares = []  # known when prepared
@@ -160,7 +160,7 @@ class Cluster:
         if role == "data" and (self.database or self.app):  # an application's file can ask for a database too
             machine.memory_mib += 128  # for the server's program, and its tables
         if role == "data" and self.has_outside:
-            machine.memory_mib += outside.MORE_MEMORY_MIB
+            machine.memory_mib += host_servers.MORE_MEMORY_MIB
         if role == "php" and (self.app or LARGE_PHP):
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
@@ -320,7 +320,7 @@ class Cluster:
         tunnel = None if self.plain else {name: production.node_lines(f"{NETWORK}.{number}", pathlib.Path(self.state.cluster, f"{name}.conf"))
                                           for name, (_, number) in NODES.items()}
         text = cluster_file(keys, self.shares, php.versions()[-1].number if self._names_php_versions() else None,
-                            [*self.access.cluster_lines(), *(outside.CLUSTER_LINES if self.has_outside else ())], tunnel, self._earlier_file())
+                            [*self.access.cluster_lines(), *host_servers.CLUSTER_LINES * self.has_outside], tunnel, self._earlier_file())
         text += small_sites(len(self.shares), self.count, self.database)
         changed = self._write_cluster_file(text)
         self._check_config()
@@ -330,7 +330,7 @@ class Cluster:
             if wants_database(self.shares) and role != "web":
                 node += b"database-key = " + self._database_key() + b"\n"
             if self.has_outside and role == "data":
-                node += outside.SECRETS
+                node += host_servers.SECRETS
             content = io.BytesIO()
             with tarfile.open(fileobj=content, mode="w", format=tarfile.USTAR_FORMAT) as tar:
                 for member, data, mode in (("node.conf", node, 0o600), ("cluster.conf", text.encode(), 0o644)):

@@ -22,8 +22,8 @@ import agent
 import cluster as recipe
 import console
 import host as hosts
+import host_servers
 import machine as machines
-import outside
 from progress import Progress
 from startup import Startup, advice, first_machines, phase_of
 from state import Busy, DemoError, Interrupted, State, TooSmall, boot_id, interrupts
@@ -222,7 +222,7 @@ class Demo:
                 command += [f"--forward=127.0.0.1:{self.port + above}={recipe.WEB_ADDRESS}:{port}"]
         command += self.cluster.access.prepare({name: f"{recipe.NETWORK}.{number}" for name, (_, number) in recipe.NODES.items()},
                                                [self.port + above for above in (0, recipe.HTTPS_ABOVE, recipe.SSH_ABOVE)])
-        command += outside.start(self.state) if self.cluster.has_outside else []
+        command += host_servers.start(self.state) if self.cluster.has_outside else []
         # What the machines may reach outside, for tests: "ADDRESS:PORT=SOCKET …".
         command += [f"--service={service}" for service in os.environ.get("DEMO_SERVICES", "").split()]
         command += [self.host.datagrams(self.numbers())] if self.spare else []
@@ -240,7 +240,7 @@ class Demo:
 
     def end_switch(self):
         self.state.process("dashboard").end()
-        outside.end(self.state)
+        host_servers.end(self.state)
         self.switch.end()
 
     def ask_switch(self, line):
@@ -763,7 +763,7 @@ def verb_console(demo, words):
 VERBS = {
     None: verb_foreground, "up": verb_up, "down": verb_down, "reset": verb_reset, "status": verb_status,
     "client": lambda demo, words: demo.cluster.access.client(words),
-    "mail": lambda demo, words: outside.show_mail(demo.state, words),
+    "mail": lambda demo, words: host_servers.show_mail(demo.state, words),
     "ctl": verb_ctl, "apply": verb_apply, "read": verb_read, "signal": verb_signal, "clock": verb_clock,
     "kill": verb_kill, "stop": verb_stop, "start": verb_start,
     "hang": verb_process("hang", signal.SIGSTOP), "resume": verb_process("resume", signal.SIGCONT), "slow": verb_slow, "pause": verb_pause,

@@ -11,7 +11,7 @@ import pytest
 from supervised import SANITIZED, wait_for
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("image", "image/demo")]
-import outside  # noqa: E402
+import host_servers  # noqa: E402
 from state import DemoError, State  # noqa: E402
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="no part of the program; once is enough")
@@ -22,10 +22,10 @@ def state(tmp_path):
     made = State(str(tmp_path))
     made.make()
     try:
-        outside.start(made)
+        host_servers.start(made)
         yield made
     finally:
-        outside.end(made)
+        host_servers.end(made)
 
 
 def connect(state, name):
@@ -41,12 +41,12 @@ def test_a_message_is_listed_and_printed_and_does_not_control_the_terminal(state
     client.getreply()
     client.sendmail("shop@a.example", "ann@example.org", b"Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe=1B[2J?=\r\n\r\nyour \x1b]0;order\r\n")
     client.quit()
-    outside.show_mail(state, [])
+    host_servers.show_mail(state, [])
     assert capsys.readouterr().out == "  1  shop@a.example to ann@example.org: Grüße?[2J\n"
-    outside.show_mail(state, ["1"])
+    host_servers.show_mail(state, ["1"])
     assert "\n\nyour ?]0;order\n" in capsys.readouterr().out
     with pytest.raises(DemoError, match='found "2", expected a number'):
-        outside.show_mail(state, ["2"])
+        host_servers.show_mail(state, ["2"])
 
 
 def test_a_repository_outlasts_a_restart(state):
@@ -59,5 +59,5 @@ def test_a_repository_outlasts_a_restart(state):
 
     assert request("POST", "/demo/site-a.example/?create=true")[0] == 200
     assert request("POST", "/demo/site-a.example/config", b"kept")[0] == 200
-    outside.start(state)
+    host_servers.start(state)
     assert request("GET", "/demo/site-a.example/config") == (200, b"kept")
