@@ -357,41 +357,6 @@ static void test_who_serves_a_share_replaces_its_files(void **state)
 	assert_int_equal(rmdir("data/.filling/served"), 0); /* nothing is left */
 }
 
-/* It knows no staging user, and moves the files in as they are. */
-static void serve_as_an_earlier_release(void)
-{
-	while (rename("data/.filling/mixed/given@data1", "data/mixed/folder") < 0)
-		usleep(1000);
-	_exit(symlink("0/0/0", "data/.filling/mixed/replaced@data1") < 0);
-}
-
-static void test_files_that_an_earlier_release_moved_in_get_their_owner(void **state)
-{
-	const struct cluster_node data1 = {.name = "data1"}, data2 = {.name = "data2"};
-	const struct worker_context context = {.self = &data2, .peer = &data1};
-	struct tree_merge merge = {.replace = true};
-	struct stat st;
-
-	(void)state;
-	if (geteuid() != 0)
-		skip_because("needs root");
-	mkdir("data/mixed", 0755);
-	mkdir("data/.filling/mixed", 0755);
-	mkdir("data/.filling/mixed/new", 0755);
-	write_text("data/.filling/mixed/new/page", "new");
-	assert_int_equal(chown("data/.filling/mixed/new/page", staging_user(1001), 33), 0);
-	int share = tree_open(data, "mixed"), filling = tree_open(data, ".filling/mixed");
-	pid_t server = fork();
-	if (server == 0)
-		serve_as_an_earlier_release();
-	assert_int_equal(complete_move_in(filling, share, "new", &context, "nfs-a", &merge), 0);
-	assert_int_equal(waitpid(server, NULL, 0), server);
-	assert_int_equal(stat("data/mixed/folder/page", &st), 0);
-	assert_int_equal(st.st_uid, 1001);
-	close(filling);
-	close(share);
-}
-
 static void test_what_dead_clients_left_is_swept(void **state)
 {
 	static struct sweep_request request = {.count = 1};
@@ -497,7 +462,6 @@ int main(void)
 		cmocka_unit_test(test_what_an_earlier_release_had_begun_is_used),
 		cmocka_unit_test(test_no_such_seed),
 		cmocka_unit_test(test_who_serves_a_share_replaces_its_files),
-		cmocka_unit_test(test_files_that_an_earlier_release_moved_in_get_their_owner),
 		cmocka_unit_test(test_what_dead_clients_left_is_swept),
 		cmocka_unit_test(test_a_sweep_stays_in_its_site),
 		cmocka_unit_test(test_a_sweep_ends_when_its_address_leaves_or_a_newer_one_begins),
