@@ -1,6 +1,7 @@
 """A part of an image that stays compressed in the machine's memory: a squashfs, made from the tree without root.
 
-What it holds seldom changes (the supervisor is not in it), so the last ones are kept in the cache.
+To compress it well takes half a minute, and what it holds seldom changes (the supervisor is not in it): the last ones
+are kept in the cache.
 """
 
 import contextlib
@@ -16,8 +17,9 @@ from .command import run
 from .cpio import Tree
 from .tools import Tools
 
-# Larger blocks take less room, and more time and memory for each page that is read. The default level, 15, takes six times as long for 2 % less.
-OPTIONS = ["-comp", "zstd", "-Xcompression-level", "9", "-b", "64K"]
+# Larger blocks take less room, and more time and memory for each page that is read. Level 9 would bake six times as fast, but
+# a php node would keep 8 % more in its memory.
+OPTIONS = ["-comp", "zstd", "-b", "64K"]
 KEPT = 24
 PARTS = "/usr/lib/parts"  # src/machine/image.h
 

@@ -164,7 +164,7 @@ class Cluster:
         if role == "php" and (self.app or LARGE_PHP):
             machine.memory_mib += 448  # for what its pages need, and for what the kernel knows of thousands of files
         elif role == "php":
-            machine.memory_mib += 128  # for its image, which the kernel holds twice while it unpacks it
+            machine.memory_mib += 120  # for its image, which the kernel holds twice while it unpacks it
         if self.count:
             machine.memory_mib = 1024 if role == "php" else machine.memory_mib + 128
         if not self.plain:
