@@ -7,17 +7,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
+
 static int fill(int fd, const char *data, size_t size, const struct replace_options *options)
 {
-	for (size_t done = 0; done < size;) {
-		const ssize_t n = write(fd, data + done, size - done);
-		if (n == 0)
-			errno = EIO;
-		if (n > 0)
-			done += (size_t)n;
-		else if (errno != EINTR)
-			return -1;
-	}
+	if (!fd_write_all(fd, data, size))
+		return -1;
 	if (options->group != 0 && fchown(fd, (uid_t)-1, options->group) < 0)
 		return -1;
 	if (options->ignore_umask && fchmod(fd, options->mode) < 0)

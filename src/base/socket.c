@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/socket.h"
 
 int socket_connect(const char *path)
@@ -21,10 +22,7 @@ int socket_connect(const char *path)
 	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
 		return fd;
-	const int saved = errno;
-	close(fd);
-	errno = saved;
-	return -1;
+	return fd_close(fd, -1);
 }
 
 int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s)
@@ -58,10 +56,7 @@ int socket_reserved(in_addr_t from, int flags)
 		if (errno != EADDRINUSE)
 			break;
 	}
-	const int error = errno;
-	close(fd);
-	errno = error;
-	return -1;
+	return fd_close(fd, -1);
 }
 
 bool socket_send_all(int fd, const void *data, size_t bytes)

@@ -8,18 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
+
 static bool is_dots(const char *name)
 {
 	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
-}
-
-int tree_close(int fd, int result)
-{
-	int saved = errno;
-
-	close(fd);
-	errno = saved;
-	return result;
 }
 
 int tree_open(int directory_fd, const char *name)
@@ -41,11 +34,11 @@ static int open_component(int directory_fd, const char *name, bool last)
 	if (fd < 0)
 		return -1;
 	if (fstat(fd, &st) < 0)
-		return tree_close(fd, -1);
+		return fd_close(fd, -1);
 	if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
 		return fd;
 	errno = S_ISLNK(st.st_mode) ? ELOOP : ENXIO;
-	return tree_close(fd, -1);
+	return fd_close(fd, -1);
 }
 
 int tree_open_path(const char *path)
@@ -57,11 +50,11 @@ int tree_open_path(const char *path)
 		const size_t length = strcspn(path, "/");
 		if (length > NAME_MAX) {
 			errno = ENAMETOOLONG;
-			return tree_close(fd, -1);
+			return fd_close(fd, -1);
 		}
 		snprintf(name, sizeof(name), "%.*s", (int)length, path);
 		last = path[length] == '\0';
-		fd = tree_close(fd, open_component(fd, length == 0 && path[0] ? "." : name, last));
+		fd = fd_close(fd, open_component(fd, length == 0 && path[0] ? "." : name, last));
 		path += length + !last;
 		if (!last && path[0] == '\0')
 			path = ".";
@@ -85,7 +78,7 @@ int tree_walk_entries(int fd, int depth, void *owner, tree_each_entry *each)
 	int own = tree_open(fd, "."); /* with a place in it of its own */
 	DIR *dir = own < 0 ? NULL : fdopendir(own);
 	if (!dir)
-		return own < 0 ? -1 : tree_close(own, -1);
+		return own < 0 ? -1 : fd_close(own, -1);
 	int result = 0;
 	while (result == 0) {
 		errno = 0;
@@ -124,7 +117,7 @@ int tree_walk_below(int directory_fd, const char *name, int depth, void *owner, 
 {
 	int fd = tree_open(directory_fd, name);
 
-	return fd < 0 ? -1 : tree_close(fd, tree_walk(fd, depth + 1, owner, each));
+	return fd < 0 ? -1 : fd_close(fd, tree_walk(fd, depth + 1, owner, each));
 }
 
 struct removal {
@@ -177,7 +170,7 @@ int tree_remove(int directory_fd, const char *name)
 		lifted = removal.lifted;
 		result = tree_walk(removal.top, 0, &removal, remove_one);
 	} while (result == 0 && removal.lifted != lifted);
-	if (tree_close(removal.top, result) < 0 && errno != EIO)
+	if (fd_close(removal.top, result) < 0 && errno != EIO)
 		return -1;
 	return unlinkat(directory_fd, name, AT_REMOVEDIR);
 }

@@ -26,8 +26,6 @@ struct tree_count {
  * directory is opened (ENXIO). -1 with errno.
  */
 [[nodiscard]] int tree_open_path(const char *path);
-/* Closes it and returns `result`; errno stays as it was. */
-int tree_close(int fd, int result);
 /* Whether there is anything of that name. */
 [[nodiscard]] bool tree_has(int directory_fd, const char *name);
 /*

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/init/helper.h"
 #include "src/init/main_process.h"
@@ -74,9 +75,7 @@ void caller_open(void)
 
 enum control_right caller_right(const struct supervisor *sv, pid_t pid, char who[CALLER_BYTES])
 {
-	if (spare_fd >= 0)
-		close(spare_fd);
-	spare_fd = -1;
+	fd_drop(&spare_fd);
 	enum control_right right = look_up(sv, pid, who);
 	caller_open();
 	return right;

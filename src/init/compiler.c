@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/loop.h"
 #include "src/config/compiled.h"
 #include "src/init/compiler_sandbox.h"
@@ -27,17 +28,6 @@
 	config_report_add(report, "cluster.conf", 0, "not compiled: " format, ##__VA_ARGS__)
 
 /* ---- the child */
-
-static bool write_all(const void *bytes, size_t size)
-{
-	for (size_t done = 0; done < size;) {
-		const ssize_t n = write(STDOUT_FILENO, (const char *)bytes + done, size - done);
-		if (n < 0 && errno != EINTR)
-			return false;
-		done += n > 0 ? (size_t)n : 0;
-	}
-	return true;
-}
 
 [[noreturn]] static void run_child(const struct config_source *given, struct config_report *report,
 				   int result_fd)
@@ -61,7 +51,10 @@ static bool write_all(const void *bytes, size_t size)
 	if (!bytes)
 		_exit(ENOMEM);
 	compiled_encode(config, report, bytes);
-	const int error = write_all(&size, sizeof(size)) && write_all(bytes, size) ? 0 : errno;
+	const int error = fd_write_all(STDOUT_FILENO, &size, sizeof(size)) &&
+					  fd_write_all(STDOUT_FILENO, bytes, size)
+				  ? 0
+				  : errno;
 	sodium_memzero(bytes, size);
 	if (config)
 		arena_wipe(&config->arena);

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/utf8.h"
 #include "src/init/instance.h"
@@ -44,11 +45,8 @@ static void close_all(struct helper *helper)
 
 	loop_close(loop, &helper->output);
 	loop_close(loop, &helper->populated);
-	if (helper->error_fd >= 0)
-		close(helper->error_fd);
-	if (helper->cgroup_fd >= 0)
-		close(helper->cgroup_fd);
-	helper->error_fd = helper->cgroup_fd = -1;
+	fd_drop(&helper->error_fd);
+	fd_drop(&helper->cgroup_fd);
 }
 
 /* Left by a supervisor that was killed, or put there by somebody: gone at the next try. */
@@ -95,12 +93,8 @@ static int open_output(struct helper *helper)
 		return -1;
 	helper->output.fd = end[0];
 	if (fcntl(end[0], F_SETFL, O_NONBLOCK) < 0 ||
-	    loop_add(&helper->supervisor->loop, &helper->output, EPOLLIN) < 0) {
-		int saved = errno;
-		close(end[1]);
-		errno = saved;
-		return -1;
-	}
+	    loop_add(&helper->supervisor->loop, &helper->output, EPOLLIN) < 0)
+		return fd_close(end[1], -1);
 	return end[1];
 }
 

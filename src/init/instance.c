@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/init/demand.h"
 #include "src/init/denials.h"
@@ -66,9 +67,7 @@ static struct life_policy policy_of(const struct service_def *def)
 static void close_cgroup(struct instance *instance)
 {
 	loop_close(&instance->supervisor->loop, &instance->populated);
-	if (instance->cgroup_fd >= 0)
-		close(instance->cgroup_fd);
-	instance->cgroup_fd = -1;
+	fd_drop(&instance->cgroup_fd);
 }
 
 bool instance_make_filter(struct instance *instance)
@@ -701,9 +700,7 @@ static void close_run(struct instance *instance)
 	main_process_over(instance);
 	ready_over(instance);
 	prefork_over(instance);
-	if (instance->pidfd >= 0)
-		close(instance->pidfd);
-	instance->pidfd = -1;
+	fd_drop(&instance->pidfd);
 	instance->pid = 0;
 	instance->status[0] = '\0'; /* what a process said of itself ends with it … */
 	instance->alarm[0] = '\0';

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/init/instance.h"
@@ -256,9 +257,7 @@ static void throw_away(struct instance *instance)
 	for (ssize_t i = 0; i < n; i++)
 		instance->lost_lines += text[i] == '\n';
 	/* What the next log process would go on with is no more. */
-	if (memory >= 0)
-		close(memory);
-	memory = -1;
+	fd_drop(&memory);
 }
 
 static uint64_t keep_free(struct supervisor *sv, uint64_t *lost)

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/init/instance.h"
@@ -63,9 +64,7 @@ const char main_process_pending[] = "is looked at";
 
 static void drop_candidate(struct instance *instance)
 {
-	if (instance->candidate_fd >= 0)
-		close(instance->candidate_fd);
-	instance->candidate_fd = -1;
+	fd_drop(&instance->candidate_fd);
 	instance->candidate = 0;
 }
 
@@ -220,9 +219,7 @@ bool main_process_goes_on(struct instance *instance, bool good)
 	if (instance->purpose != RUN_START || !(in_background || others_finish))
 		return false;
 	instance->awaits_main = true;
-	if (instance->pidfd >= 0)
-		close(instance->pidfd);
-	instance->pidfd = -1;
+	fd_drop(&instance->pidfd);
 	instance->pid = 0;
 	return true;
 }

@@ -7,6 +7,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/init/main_process.h"
 #include "src/init/supervise.h"
@@ -56,12 +57,8 @@ static int open_pipe(struct instance *instance, int *pass_fd)
 		*pass_fd = end[1];
 		return 0;
 	}
-	int error = errno;
-	close(end[0]);
-	close(end[1]);
-	instance->ready_pipe.fd = -1;
-	errno = error;
-	return -1;
+	fd_drop(&instance->ready_pipe.fd);
+	return fd_close(end[1], -1);
 }
 
 static void pipe_ready(struct watch *watch, uint32_t events)

@@ -1,4 +1,5 @@
 #include "src/base/deadline.h"
+#include "src/base/subprocess.h"
 #include "src/init/cluster_copy.h"
 #include "src/init/supervise.h"
 
@@ -575,10 +576,7 @@ void supervise_run(struct supervisor *sv)
 /* Without cgroups, what could not be told to be a service's: as the last thing, all of it. */
 static void end_all_below(void)
 {
-	pid_t pid = sweep_start(&(struct sweep_run){0});
-
-	while (pid > 0 && waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-		;
+	subprocess_wait(sweep_start(&(struct sweep_run){0}));
 	while (waitpid(-1, NULL, WNOHANG) > 0)
 		;
 }

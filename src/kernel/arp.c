@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "src/base/clock.h"
+#include "src/base/descriptor.h"
 
 #define HARDWARE_ETHERNET 1
 #define OPERATION_REQUEST 1
@@ -80,12 +80,8 @@ int arp_open(int interface_index)
 
 	if (fd < 0)
 		return -1;
-	if (bind(fd, (struct sockaddr *)&local, sizeof(local)) < 0) {
-		int saved = errno;
-		close(fd);
-		errno = saved;
-		return -1;
-	}
+	if (bind(fd, (struct sockaddr *)&local, sizeof(local)) < 0)
+		return fd_close(fd, -1);
 	return fd;
 }
 

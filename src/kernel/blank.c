@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 #define CHUNK_BYTES 65536u
@@ -45,25 +46,6 @@ static const struct magic magics[] = {
 	{BLANK_KIND_DRBD, -4096 + 60, 4, "\x83\x74\x02\x6c"},
 };
 
-/* Fills the buffer or fails: a short read of a disk is an error like any other. */
-static int read_at(int fd, unsigned char *buffer, size_t bytes, uint64_t offset)
-{
-	while (bytes > 0) {
-		ssize_t n = pread(fd, buffer, bytes, (off_t)offset);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n <= 0) {
-			if (n == 0)
-				errno = EIO;
-			return -1;
-		}
-		buffer += n;
-		bytes -= (size_t)n;
-		offset += (uint64_t)n;
-	}
-	return 0;
-}
-
 static bool magic_is_there(int fd, uint64_t size, const struct magic *m)
 {
 	unsigned char found[16];
@@ -72,7 +54,7 @@ static bool magic_is_there(int fd, uint64_t size, const struct magic *m)
 	if (m->offset < 0 && base < (uint64_t)-m->offset)
 		return false;
 	uint64_t offset = base + (uint64_t)m->offset;
-	return offset + m->length <= size && read_at(fd, found, m->length, offset) == 0 &&
+	return offset + m->length <= size && fd_read_at(fd, found, m->length, (off_t)offset) &&
 	       memcmp(found, m->bytes, m->length) == 0;
 }
 
@@ -99,7 +81,7 @@ static int range_is_zero(int fd, uint64_t from, uint64_t to, uint64_t *where)
 
 	while (from < to) {
 		size_t bytes = to - from < CHUNK_BYTES ? (size_t)(to - from) : CHUNK_BYTES;
-		if (read_at(fd, chunk, bytes, from) < 0)
+		if (!fd_read_at(fd, chunk, bytes, (off_t)from))
 			return -1;
 		if (chunk[0] != 0 || memcmp(chunk, chunk + 1, bytes - 1) != 0) {
 			for (size_t i = 0; i < bytes; i++) {

@@ -5,6 +5,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 int bpf_call(int command, union bpf_attr *attributes)
@@ -73,11 +74,7 @@ static int load_and_attach(union bpf_attr *load, int cgroup_fd, uint32_t flags, 
 	attach.attach_type = load->expected_attach_type;
 	attach.attach_flags = replaced < 0 ? flags : flags | BPF_F_REPLACE;
 	attach.replace_bpf_fd = replaced < 0 ? 0 : (uint32_t)replaced;
-	int result = bpf_call(BPF_PROG_ATTACH, &attach);
-	int error = errno;
-	close(program);
-	errno = error;
-	return result;
+	return fd_close(program, bpf_call(BPF_PROG_ATTACH, &attach));
 }
 
 int bpf_confine(int cgroup_fd, uint32_t type, uint32_t attach_type, const struct bpf_insn *insn,
@@ -138,11 +135,7 @@ int bpf_shared_attach(int cgroup_fd, struct bpf_shared which, const struct bpf_i
 
 	describe(&load, which.type, which.attach_type, insn, count);
 	memcpy(load.prog_name, which.name, strnlen(which.name, BPF_OBJ_NAME_LEN - 1));
-	const int result = load_and_attach(&load, cgroup_fd, BPF_F_ALLOW_MULTI, old), error = errno;
-	if (old >= 0)
-		close(old);
-	errno = error;
-	return result;
+	return fd_close(old, load_and_attach(&load, cgroup_fd, BPF_F_ALLOW_MULTI, old));
 }
 
 int bpf_replace(int link, int program)

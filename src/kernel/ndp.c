@@ -1,10 +1,10 @@
 #include "src/kernel/ndp.h"
 
-#include <errno.h>
 #include <netinet/icmp6.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
+
+#include "src/base/descriptor.h"
 
 #define FLAG_OVERRIDE 0x20
 #define TARGET_AT     8
@@ -56,10 +56,7 @@ int ndp_open(int interface_index, const struct in6_addr *address)
 	    setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_LOOP, &off, sizeof(off)) == 0 &&
 	    bind(fd, (const struct sockaddr *)&local, sizeof(local)) == 0)
 		return fd;
-	int saved = errno;
-	close(fd);
-	errno = saved;
-	return -1;
+	return fd_close(fd, -1);
 }
 
 int ndp_announce(int fd, int interface_index, const uint8_t own_mac[MAC_BYTES],

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "src/base/clock.h"
+#include "src/base/descriptor.h"
 
 /* A dump comes in parts of up to 32 KiB (NLMSG_GOODSIZE rounded up by the kernel); never more for
  * one read. */
@@ -34,12 +34,7 @@ int netlink_open(struct netlink *netlink, uint32_t groups)
 
 void netlink_close(struct netlink *netlink)
 {
-	const int saved = errno;
-
-	if (netlink->fd >= 0)
-		close(netlink->fd);
-	netlink->fd = -1;
-	errno = saved;
+	fd_drop(&netlink->fd);
 }
 
 /* One datagram from the kernel (and nobody else), by the deadline. Its size, or -1. */

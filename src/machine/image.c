@@ -1,7 +1,6 @@
 #include "src/machine/image.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/loop.h>
@@ -13,6 +12,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/kernel/modules.h"
@@ -58,27 +58,16 @@ static void judge_memory(void)
 /* The device goes when it is unmounted. */
 static int attach(const char *device, const char *path)
 {
-	struct loop_config config = {
+	const int loop = open(device, O_RDONLY | O_CLOEXEC),
+		  file = open(path, O_RDONLY | O_CLOEXEC);
+	const struct loop_config config = {
+		.fd = (uint32_t)file,
 		.block_size = BLOCK_BYTES,
 		.info = {.lo_flags = LO_FLAGS_READ_ONLY | LO_FLAGS_AUTOCLEAR},
 	};
-	int loop = open(device, O_RDONLY | O_CLOEXEC);
-	int file = open(path, O_RDONLY | O_CLOEXEC);
-	int saved;
+	const bool attached = loop >= 0 && file >= 0 && ioctl(loop, LOOP_CONFIGURE, &config) == 0;
 
-	config.fd = (uint32_t)file;
-	if (loop < 0 || file < 0 || ioctl(loop, LOOP_CONFIGURE, &config) < 0) {
-		saved = errno;
-		if (loop >= 0)
-			close(loop);
-		loop = -1;
-		errno = saved;
-	}
-	saved = errno;
-	if (file >= 0)
-		close(file);
-	errno = saved;
-	return loop;
+	return fd_close(file, attached ? loop : fd_close(loop, -1));
 }
 
 /* The loop module starts with eight devices. */

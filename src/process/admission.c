@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/kernel/bpf.h"
 
 /* A filter sees the packet from the transport header on. */
@@ -123,11 +124,7 @@ static int attach_with_map(int fd, const struct service_def *owner, int *map)
 	const int filter = *map < 0 || admission_update(*map, owner) < 0 ? -1 : load_filter(*map);
 	if (filter < 0)
 		return -1;
-	const int result = setsockopt(fd, SOL_SOCKET, SO_ATTACH_BPF, &filter, sizeof(filter));
-	const int error = errno;
-	close(filter);
-	errno = error;
-	return result;
+	return fd_close(filter, setsockopt(fd, SOL_SOCKET, SO_ATTACH_BPF, &filter, sizeof(filter)));
 }
 
 static int attach_fixed(int fd, const struct service_def *owner)

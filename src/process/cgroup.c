@@ -14,6 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
@@ -37,10 +38,7 @@ static int write_at(int dir, const char *file, const char *text)
 	if (fd < 0)
 		return -1;
 	ssize_t n = write(fd, text, strlen(text));
-	int error = errno;
-	close(fd);
-	errno = error;
-	return n < 0 ? -1 : 0;
+	return fd_close(fd, n < 0 ? -1 : 0);
 }
 
 const char *cgroup_mount(void)
@@ -168,10 +166,7 @@ static int lock_tree(int ours, const char *name)
 			return fd;
 		errno = EWOULDBLOCK;
 	}
-	int error = errno;
-	close(fd);
-	errno = error;
-	return -1;
+	return fd_close(fd, -1);
 }
 
 static int open_tree(struct cgroup_tree *tree)
@@ -227,7 +222,7 @@ static int remove_empty(void *owner, int fd, const struct dirent *entry, int dep
 		return 0;
 	const int slice = is_slice(entry->d_name) ? tree_open(fd, entry->d_name) : -1;
 	if (slice >= 0)
-		tree_close(slice, tree_walk_entries(slice, depth + 1, owner, remove_empty));
+		fd_close(slice, tree_walk_entries(slice, depth + 1, owner, remove_empty));
 	unlinkat(fd, entry->d_name, AT_REMOVEDIR);
 	return 0;
 }
@@ -238,8 +233,7 @@ void cgroup_tree_close(struct cgroup_tree *tree)
 		return;
 	tree_walk_entries(tree->fd, 0, NULL, remove_empty);
 	unlinkat(tree->parent_fd, tree->name, AT_REMOVEDIR);
-	close(tree->fd);
-	tree->fd = -1;
+	fd_drop(&tree->fd);
 	forget_parent(tree);
 }
 
@@ -518,11 +512,7 @@ int cgroup_populated(int cgroup_fd)
 	int fd = cgroup_events_open(cgroup_fd);
 	if (fd < 0)
 		return -1;
-	int populated = cgroup_events_read(fd);
-	int error = errno;
-	close(fd);
-	errno = error;
-	return populated;
+	return fd_close(fd, cgroup_events_read(fd));
 }
 
 /*
@@ -549,10 +539,7 @@ static int each_process(int cgroup_fd, bool (*act)(pid_t pid, void *context), vo
 			}
 		}
 	}
-	int error = errno;
-	close(fd);
-	errno = error;
-	return n < 0 ? -1 : 0;
+	return fd_close(fd, n < 0 ? -1 : 0);
 }
 
 static bool is_pid(pid_t pid, void *context)

@@ -19,6 +19,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/small_file.h"
 #include "src/kernel/bpf.h"
 #include "src/kernel/bpf_insn.h"
@@ -317,16 +318,9 @@ static int attach_refusals(const struct denied *denied, const struct stat *own)
 		return -1;
 	int probe = open_kprobe("audit_seccomp");
 	if (probe >= 0 && (ioctl(probe, PERF_EVENT_IOC_SET_BPF, program) < 0 ||
-			   ioctl(probe, PERF_EVENT_IOC_ENABLE, 0) < 0)) {
-		int error = errno;
-		close(probe);
-		probe = -1;
-		errno = error;
-	}
-	int error = errno;
-	close(program); /* the probe holds it */
-	errno = error;
-	return probe;
+			   ioctl(probe, PERF_EVENT_IOC_ENABLE, 0) < 0))
+		fd_drop(&probe);
+	return fd_close(program, probe); /* the probe holds it */
 }
 
 static int make_map(uint32_t type, uint32_t key, uint32_t value, uint32_t entries)
@@ -381,13 +375,8 @@ int denied_open(struct denied *denied)
 	*denied = (struct denied){.ring_fd = -1, .counts_fd = -1, .link_fd = -1, .refusals_fd = -1};
 	if (attach(denied) == 0)
 		return 0;
-	int error = errno;
-	if (denied->ring_fd >= 0)
-		close(denied->ring_fd);
-	if (denied->counts_fd >= 0)
-		close(denied->counts_fd);
-	denied->ring_fd = denied->counts_fd = -1;
-	errno = error;
+	fd_drop(&denied->ring_fd);
+	fd_drop(&denied->counts_fd);
 	return -1;
 }
 

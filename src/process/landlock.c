@@ -7,6 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/config/config.h"
 
 /* include/uapi/linux/landlock.h of Linux 6.12; the headers here may be older. */
@@ -77,11 +78,7 @@ static int allow_path(int rules, uint64_t handled, uint64_t access, const char *
 
 	if (fd < 0)
 		return errno == ENOENT ? 0 : -1;
-	int result = allow_file(rules, handled, access, fd);
-	int error = errno;
-	close(fd);
-	errno = error;
-	return result;
+	return fd_close(fd, allow_file(rules, handled, access, fd));
 }
 
 static int allow_paths(int rules, uint64_t handled, const struct cage *cage, uint32_t *index)
@@ -143,10 +140,7 @@ int landlock_prepare(const struct cage *cage, const char *path, int fd, const ch
 	    (!config_dir || (allow_reading(rules, handled, config_dir, "cluster.conf") == 0 &&
 			     allow_reading(rules, handled, run_dir, CLUSTER_COPY) == 0)))
 		return rules;
-	int error = errno;
-	close(rules);
-	errno = error;
-	return -1;
+	return fd_close(rules, -1);
 }
 
 int landlock_read_only(void)
@@ -160,10 +154,7 @@ int landlock_read_only(void)
 		return -1;
 	if (allow_path(rules, handled, FILE_WRITE, "/dev/null") == 0)
 		return landlock_enter(rules);
-	int error = errno;
-	close(rules);
-	errno = error;
-	return -1;
+	return fd_close(rules, -1);
 }
 
 static int allow_rules(int rules, uint64_t handled, const struct landlock_rule *rule, size_t count)
@@ -194,10 +185,7 @@ static int restrict_to_both(const struct landlock_rule *first, size_t first_coun
 	    allow_rules(rules, handled, second, second_count) == 0 &&
 	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
 		return landlock_enter(rules);
-	const int error = errno;
-	close(rules);
-	errno = error;
-	return -1;
+	return fd_close(rules, -1);
 }
 
 int landlock_restrict(const struct landlock_rule *rule, size_t count)
@@ -218,10 +206,5 @@ int landlock_restrict_to_system(const struct landlock_rule *rule, size_t count)
 
 int landlock_enter(int rules)
 {
-	int result = (int)syscall(RESTRICT_SELF, rules, 0);
-	int error = errno;
-
-	close(rules);
-	errno = error;
-	return result;
+	return fd_close(rules, (int)syscall(RESTRICT_SELF, rules, 0));
 }

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
+
 #define CONTENT_BYTES 64
 #define NAME_BYTES    256
 
@@ -54,12 +56,8 @@ int pid_file_find(const char *path, struct pid_file_place *place,
 		return -1;
 	for (look_at(place, path);; look_at(place, place->next + place->next_length)) {
 		int fd = -1;
-		if (each && each(context, place->directory_fd) < 0) {
-			fd = errno;
-			close(place->directory_fd);
-			errno = fd;
-			return -1;
-		}
+		if (each && each(context, place->directory_fd) < 0)
+			return fd_close(place->directory_fd, -1);
 		if (place->whole)
 			return 0;
 		errno = ENAMETOOLONG;

@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/served.h"
@@ -183,7 +184,7 @@ unsigned budget_adopt(int site, uid_t user, time_t before)
 		struct adoption adoption = {user, before, folders[i].pattern, 0, 0};
 		const int folder = tree_open(site, folders[i].name);
 		if (folder >= 0)
-			tree_close(folder, tree_walk_entries(folder, 0, &adoption, adopt));
+			fd_close(folder, tree_walk_entries(folder, 0, &adoption, adopt));
 		done += adoption.done;
 	}
 	return done;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/socket.h"
 #include "src/base/tree.h"
 #include "src/site/files_socket.h"
@@ -41,7 +42,7 @@ long sessions_end(int top)
 
 	if (folder < 0)
 		return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? 0 : -1;
-	return tree_close(folder, tree_walk(folder, 0, &count, end_one)) < 0 ? -1 : count;
+	return fd_close(folder, tree_walk(folder, 0, &count, end_one)) < 0 ? -1 : count;
 }
 
 long sessions_ask_end(const char *site)

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/site/site.h"
 #include "src/site/tree_copy.h"
 
@@ -25,14 +26,14 @@ static int hand_over(void *, int directory_fd, const char *name, int depth)
 	if (fd < 0)
 		return errno == ENOENT ? 0 : -1;
 	if (fstat(fd, &st) < 0)
-		return tree_close(fd, -1);
+		return fd_close(fd, -1);
 	const bool staged = st.st_uid > STAGING_OFFSET && st.st_uid <= staging_user(SITE_USER_MAX);
 	int result = 0;
 	if (S_ISDIR(st.st_mode) && depth < TREE_DEPTH_MAX && staged)
 		result = tree_walk(fd, depth + 1, nullptr, hand_over);
 	if (result == 0 && staged)
 		result = fchownat(fd, "", st.st_uid - STAGING_OFFSET, (gid_t)-1, AT_EMPTY_PATH);
-	return tree_close(fd, result);
+	return fd_close(fd, result);
 }
 
 int staging_hand_over(int fd, const char *name)
@@ -77,7 +78,7 @@ static int measure(void *owner, int fd, const char *name, int depth)
 		return 0;
 	m.site_fd = exists ? tree_open(m.site_fd, name) : -1;
 	const int result = tree_walk_below(fd, name, depth, &m, measure);
-	return m.site_fd < 0 ? result : tree_close(m.site_fd, result);
+	return m.site_fd < 0 ? result : fd_close(m.site_fd, result);
 }
 
 int staging_measure(int stage_fd, int site_fd, uid_t user, bool replace,

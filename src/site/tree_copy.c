@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/site/served.h"
 #include "src/site/staging.h"
@@ -82,9 +83,7 @@ static int copy_file(const struct copying *c, const char *name, const struct sta
 		return -1;
 	int from_fd = served_open(c->from, name, 0);
 	int result = from_fd < 0 ? -1 : fill_file(c, from_fd, to_fd, st);
-	if (from_fd >= 0)
-		tree_close(from_fd, 0);
-	return tree_close(to_fd, result);
+	return fd_close(to_fd, fd_close(from_fd, result));
 }
 
 static int copy_link(const struct copying *c, const char *name)
@@ -117,9 +116,7 @@ static int copy_below(const struct copying *c, const char *name, int depth)
 	if (result == 0 && (fchown(to_fd, c->copy->owner.uid, c->copy->owner.gid) < 0 ||
 			    fchmod(to_fd, DIRECTORY_MODE) < 0))
 		result = -1;
-	if (from_fd >= 0)
-		tree_close(from_fd, 0);
-	return to_fd < 0 ? result : tree_close(to_fd, result);
+	return fd_close(to_fd, fd_close(from_fd, result));
 }
 
 static int copy_one(void *owner, int fd, const char *name, int depth)
@@ -199,9 +196,9 @@ static int merge_directory(const struct moving *m, int fd, const char *name, int
 	int result = from_fd < 0 || to_fd < 0 ? -1 : move_all(m->merge, from_fd, to_fd, depth + 1);
 
 	if (from_fd >= 0)
-		tree_close(from_fd, 0);
+		fd_close(from_fd, 0);
 	if (to_fd >= 0)
-		tree_close(to_fd, 0);
+		fd_close(to_fd, 0);
 	return result < 0 ? -1 : unlinkat(fd, name, AT_REMOVEDIR);
 }
 
@@ -259,7 +256,7 @@ int tree_move_in(int from_fd, const char *name, int to_fd, struct tree_merge *me
 {
 	int fd = tree_open(from_fd, name);
 
-	if (fd < 0 || tree_close(fd, move_all(merge, fd, to_fd, 0)) < 0 || syncfs(to_fd) < 0)
+	if (fd < 0 || fd_close(fd, move_all(merge, fd, to_fd, 0)) < 0 || syncfs(to_fd) < 0)
 		return -1;
 	return unlinkat(from_fd, name, AT_REMOVEDIR);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include <poll.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/config/config.h"
 #include "src/service/notify_message.h"
@@ -57,10 +58,7 @@ static int send_notice(const char *message)
 		sent = sendto(fd, message, strlen(message), MSG_NOSIGNAL, (struct sockaddr *)&to,
 			      to_length);
 	while (sent < 0 && errno == EINTR);
-	const int saved = errno;
-	close(fd);
-	errno = saved;
-	return sent < 0 ? -1 : 0;
+	return fd_close(fd, sent < 0 ? -1 : 0);
 }
 
 void worker_notify(const char *message)

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 #include "tests/unit/scratch_directory.h"
 
@@ -15,14 +16,14 @@ static int lowest_free_descriptor(void)
 {
 	const int fd = dup(2);
 
-	return tree_close(fd, fd);
+	return fd_close(fd, fd);
 }
 
 static int measure(const char *name, struct tree_count *count)
 {
 	const int fd = tree_open(AT_FDCWD, name);
 
-	return tree_close(fd, tree_measure(fd, count));
+	return fd_close(fd, tree_measure(fd, count));
 }
 
 static void make_site_with_a_link_to_its_neighbour(void)

@@ -55,6 +55,7 @@ static long stats;
 #define statvfs(path, disk) (*(disk) = (struct statvfs){0}, 0) /* it is full */
 #undef fstatat
 #include "services/nfs/share/volumes.c"
+#include "src/base/descriptor.h"
 
 static uint8_t head[4096];
 
@@ -221,7 +222,7 @@ static unsigned long files_of(const char *top, const char *volume)
 
 	snprintf(path, sizeof(path), "%s/cache/%s", top, volume);
 	const int fd = tree_open(AT_FDCWD, path);
-	assert_int_equal(tree_close(fd, tree_measure(fd, &count)), 0);
+	assert_int_equal(fd_close(fd, tree_measure(fd, &count)), 0);
 	return count.files;
 }
 

@@ -64,7 +64,7 @@ class Machine:
         subprocess.run([TOP / "image/bake.sh", "--profile=data", "--out", directory / "data", "--compress=none"], check=True, capture_output=True)
         self.tools = disks.Tools(directory / "data/initrd", directory / "root")
         init = compile_program(directory / "init", HERE / "random_files_init.c", TOP / "services/storage/quota/recount_walk.c",
-                               TOP / "src/base/tree.c", TOP / "src/site/quarantine.c", TOP / "src/base/log.c")
+                               TOP / "src/site/quarantine.c", *(TOP / f"src/base/{name}.c" for name in ("descriptor", "log", "tree")))
         self.parts = directory, small_vm.unpacked_kernel(str(directory / "data/vmlinuz"), str(directory)), init
         self.features, options = product_settings()
         small_vm.initrd(self.parts, directory / "initrd", False, ["ocfs2_stack_user"],

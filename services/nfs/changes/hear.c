@@ -20,6 +20,7 @@
 #include "services/nfs/changes/changes.h"
 #include "services/nfs/nfsd/members.h"
 #include "services/web/lighttpd/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
@@ -319,9 +320,7 @@ static void reap(struct hearer *h)
 
 static void leave(struct teller *t)
 {
-	if (t->fd >= 0)
-		close(t->fd);
-	t->fd = -1;
+	fd_drop(&t->fd);
 	t->told = false;
 	t->bytes = 0;
 	t->stamp[0] = '\0';

@@ -36,6 +36,7 @@
 #include "services/nfs/nfsd/netns.h"
 #include "services/nfs/nfsd/records.h"
 #include "services/nfs/nfsd/rpcbind.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/replace.h"
@@ -232,13 +233,6 @@ static int16_t grace_start(struct server *server, const struct cld_msg *question
 	return status;
 }
 
-static void close_members(struct server *server)
-{
-	if (server->members >= 0)
-		close(server->members);
-	server->members = -1;
-}
-
 /* In a process of its own: the kernel asks us something before write(2) returns. */
 static void end_grace_here(void)
 {
@@ -259,7 +253,7 @@ static void end_grace_here(void)
  */
 static void end_grace(struct server *server)
 {
-	close_members(server);
+	fd_drop(&server->members);
 	server->ended = true;
 	pid_t child = fork();
 	if (child < 0)
@@ -276,7 +270,7 @@ static int watch_grace(struct server *server)
 	const uint64_t now_ms = loop_now_ms(), least_ms = server->grace.start_ms + GRACE_LEAST_MS;
 
 	if (server->pipe < 0 || server->records.recovering == 0 || server->ended) {
-		close_members(server);
+		fd_drop(&server->members);
 		return -1;
 	}
 	switch (grace_judge(&server->grace, &server->records, now_ms, grace_connected)) {
@@ -347,11 +341,8 @@ static bool answer(struct server *server, struct cld_msg *message)
 
 static void close_pipe(struct server *server)
 {
-	if (server->pipe >= 0)
-		close(server->pipe);
-	if (server->file >= 0)
-		close(server->file);
-	server->pipe = server->file = -1;
+	fd_drop(&server->pipe);
+	fd_drop(&server->file);
 }
 
 /* What an earlier process has read, and did not live to answer. */
@@ -432,7 +423,7 @@ static int serve(struct server *server, int watch, int signals)
 			return -1;
 		if (wait[3].revents != 0 &&
 		    members_read(server->members, server->grace.cluster, server->grace.dead) < 0)
-			close_members(server);
+			fd_drop(&server->members);
 	}
 }
 

@@ -43,6 +43,7 @@
 #include "services/nfs/nfsd/sizes.h"
 #include "services/sites/share-files/sweep.h"
 #include "src/base/deadline.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
@@ -407,9 +408,7 @@ static bool take_changes(struct server *server)
 		shares_admit(&server->shares, &faults, time(NULL));
 	}
 	/* Who is dead is told anew, by the nodes' new places. */
-	if (server->members >= 0)
-		close(server->members);
-	server->members = -1;
+	fd_drop(&server->members);
 	memset(server->dead, 0, sizeof(server->dead));
 	return true;
 }
@@ -436,8 +435,7 @@ static int hear_members(struct server *server)
 				sweep_later(server, server->exports.cluster->timers.nfs_lease);
 		return 0;
 	}
-	close(server->members);
-	server->members = -1;
+	fd_drop(&server->members);
 	memset(server->dead, 0, sizeof(server->dead));
 	return FOLLOW_MS;
 }

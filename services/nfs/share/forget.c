@@ -1,6 +1,5 @@
 #include "services/nfs/share/forget.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -11,6 +10,7 @@
 
 #include "services/nfs/changes/changes.h"
 #include "services/nfs/share/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/subprocess.h"
@@ -34,11 +34,7 @@ static int reconfigure(const char *directory, bool has_cache)
 		return -1;
 	if (has_cache)
 		syscall(SYS_fsconfig, fd, CONFIG_SET_FLAG, "fsc", NULL, 0);
-	const int result = (int)syscall(SYS_fsconfig, fd, CONFIG_RECONFIGURE, NULL, NULL, 0);
-	const int error = errno;
-	close(fd);
-	errno = error;
-	return result;
+	return fd_close(fd, (int)syscall(SYS_fsconfig, fd, CONFIG_RECONFIGURE, NULL, NULL, 0));
 }
 
 /* NFS takes all options but `fsc` from the mount, and refuses a difference. */

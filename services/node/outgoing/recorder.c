@@ -18,6 +18,7 @@
 #include "services/node/outgoing/feature.h"
 #include "services/node/outgoing/table.h"
 #include "src/base/buffer.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/replace.h"
@@ -98,10 +99,9 @@ static bool write_table(const struct recorder *r, const char *path, const char *
 		return false;
 	if (faccessat(directory, name, F_OK, 0) < 0)
 		delete_oldest(directory, path, files - 1);
-	return tree_close(directory,
-			  replace_file(directory, name, text.text, text.size, &options) < 0
-				  ? -1
-				  : fsync(directory)) == 0;
+	return fd_close(directory, replace_file(directory, name, text.text, text.size, &options) < 0
+					   ? -1
+					   : fsync(directory)) == 0;
 }
 
 static void publish_metrics(const struct recorder *r)

@@ -26,8 +26,10 @@
 
 #include "services/operation/agent/agent.h"
 #include "services/operation/agent/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 #include "services/operation/operator/record.h"
 #include "services/operation/operator/roles.h"
@@ -93,21 +95,11 @@ static void finish(struct port *port, uint8_t exit_code)
 	port->ending = true;
 }
 
-static void close_input(struct port *port)
-{
-	if (port->input >= 0)
-		close(port->input);
-	port->input = -1;
-}
-
 static void close_streams(struct port *port)
 {
-	close_input(port);
-	for (int i = 0; i < STREAMS; i++) {
-		if (port->streams[i] >= 0)
-			close(port->streams[i]);
-		port->streams[i] = -1;
-	}
+	fd_drop(&port->input);
+	for (int i = 0; i < STREAMS; i++)
+		fd_drop(&port->streams[i]);
 }
 
 /* The client is gone or another came: what runs for it ends, what was to be said is forgotten. */
@@ -123,8 +115,7 @@ static void abandon(struct port *port)
 			kill(port->child, SIGKILL);
 		if (gone >= 0)
 			close(gone);
-		while (waitpid(port->child, NULL, 0) < 0 && errno == EINTR)
-			;
+		subprocess_wait(port->child);
 		close(port->pidfd);
 		record_result(&port->record, 128 + SIGTERM);
 	}
@@ -222,7 +213,7 @@ static void start_command(struct port *port, char *payload, size_t length, bool 
 		kill(child, SIGKILL);
 		waitpid(child, NULL, 0);
 	}
-	close_input(port);
+	fd_drop(&port->input);
 	for (int i = 0; i < STREAMS; i++)
 		if (pipes[i][0] >= 0)
 			close(pipes[i][0]);
@@ -337,7 +328,7 @@ static bool pass_input(struct port *port, const struct agent_header *header, con
 		return true;
 	if (header->length > 0 && errno == EAGAIN)
 		return false;
-	close_input(port);
+	fd_drop(&port->input);
 	return true;
 }
 
@@ -451,7 +442,7 @@ static void collect_child(struct port *port)
 	record_result(&port->record, port->exit_code);
 	close(port->pidfd);
 	port->child = 0;
-	close_input(port);
+	fd_drop(&port->input);
 }
 
 /* One step of the answer in progress. False: nothing can be done now. */

@@ -18,6 +18,7 @@
 #include "services/sites/database/dumps/scratch.h"
 #include "services/sites/mail/folder.h"
 #include "services/storage/scrub/walk.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/served.h"
@@ -58,7 +59,7 @@ static void open_place(struct changeover *c)
 		task_exists(in_state(c, "files")) ? task_open(task_text(DATA "/%s", c->site)) : -1;
 	for (const char *part = NULL; c->place >= 0 && strchr(path, '/');) {
 		part = strsep(&path, "/");
-		c->place = tree_close(c->place, tree_open(c->place, part));
+		c->place = fd_close(c->place, tree_open(c->place, part));
 		if (c->place < 0)
 			fatalx("found no directory \"%s\" on that path in the site: restore that "
 			       "directory instead",

@@ -9,6 +9,7 @@
 #include "services/operation/backup/exclude.h"
 #include "services/operation/backup/proof.h"
 #include "services/operation/examine/site_path.h"
+#include "src/base/descriptor.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -80,7 +81,7 @@ static void compare_directory(struct diff *diff, const char *path, int live, int
 	    (copy >= 0 &&
 	     tree_walk(copy, depth, &(struct level){diff, path, live}, find_deleted) < 0))
 		warn_of(diff, path);
-	tree_close(live, tree_close(copy, 0));
+	fd_close(live, fd_close(copy, 0));
 }
 
 /* Walks the site. */
@@ -105,7 +106,7 @@ static int compare_entry(void *owner, int live, const char *name, int depth)
 		if (S_ISDIR(st.st_mode))
 			compare_directory(diff, path, tree_open(live, name), copy, depth + 1);
 		else
-			tree_close(copy, 0);
+			fd_close(copy, 0);
 	}
 	free(path);
 	return 0;

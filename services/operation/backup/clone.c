@@ -15,6 +15,7 @@
 #include "services/operation/backup/site_database.h"
 #include "services/operation/backup/task.h"
 #include "src/base/buffer.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
@@ -222,8 +223,7 @@ static int adapt_entry(void *owner, int directory, const char *name, int depth)
 	const int fd = openat(directory, name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return -1;
-	return tree_close(fd,
-			  large ? adapt_large_file(r, fd, name) : adapt_small_file(r, fd, name));
+	return fd_close(fd, large ? adapt_large_file(r, fd, name) : adapt_small_file(r, fd, name));
 }
 
 void clone_adapt(const char *source, const struct cluster_share *clone, bool database,

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "services/operation/backup/task.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/process/landlock.h"
@@ -38,7 +39,7 @@ static int enter_namespace(void)
 		_exit(read(entered[0], &(char){0}, 1) != 0 ||
 		      !write_map(self, "uid_map", PARKED_USER) || !write_map(self, "gid_map", 0));
 	}
-	if (tree_close(entered[1], unshare(CLONE_NEWUSER)) < 0)
+	if (fd_close(entered[1], unshare(CLONE_NEWUSER)) < 0)
 		return -1;
 	errno = EPERM;
 	return subprocess_wait(helper) == 0 ? setresuid(0, 0, 0) : -1;

@@ -8,6 +8,7 @@
 
 #include "services/operation/backup/purged.h"
 #include "services/web/certificates/pair.h"
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 #include "src/config/config.h"
 #include "src/site/served.h"
@@ -35,7 +36,7 @@ static int add_entry(void *sum, int directory, const char *name, int depth)
 	if (bytes < 0)
 		tree_walk(fd, depth + 1, sum, add_entry);
 	*(uint64_t *)sum += hash;
-	return tree_close(fd, 0);
+	return fd_close(fd, 0);
 }
 
 static void add(uint64_t *sum, const char *directory, const char *name)
@@ -43,7 +44,7 @@ static void add(uint64_t *sum, const char *directory, const char *name)
 	const int fd = directory ? open(directory, O_PATH | O_CLOEXEC) : -1;
 
 	if (fd >= 0)
-		tree_close(fd, add_entry(sum, fd, name, 0));
+		fd_close(fd, add_entry(sum, fd, name, 0));
 }
 
 uint64_t digest_of_settings(void)

@@ -11,6 +11,7 @@
 #include "services/operation/backup/exclude.h"
 #include "services/operation/backup/site_database.h"
 #include "services/sites/database/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
@@ -58,7 +59,7 @@ bool proof_is_same(int live, int copy, const char *name, mode_t mode)
 	if (!S_ISREG(mode))
 		return true;
 	const int ours = served_open(live, name, 0), theirs = served_open(copy, name, 0);
-	return tree_close(ours, tree_close(theirs, has_same_bytes(ours, theirs)));
+	return fd_close(ours, fd_close(theirs, has_same_bytes(ours, theirs)));
 }
 
 static bool is_old(const struct compared *c, int fd, const char *name)
@@ -88,10 +89,10 @@ static int compare_entry(void *owner, int fd, const char *name, int depth)
 		return 0;
 	/* A rename changes the directory and its parent. Then its old files may be from anywhere. */
 	if (!is_old(c, live, "") && !is_old(c, fd, ""))
-		return tree_close(live, 0);
+		return fd_close(live, 0);
 	struct compared below = {path, c->excluded, c->before, tree_open(c->copy, name)};
-	return tree_close(
-		live, tree_close(below.copy, tree_walk(live, depth + 1, &below, compare_entry)));
+	return fd_close(live,
+			fd_close(below.copy, tree_walk(live, depth + 1, &below, compare_entry)));
 }
 
 /* The sites need the disk meanwhile. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "services/operation/backup/task.h"
+#include "src/base/descriptor.h"
 #include "src/worker/text.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -55,7 +56,7 @@ void purged_add(const char *site, time_t when)
 	task_make(BACKUP_FOLDER, 0700, 0);
 	const int fd = open(PURGED_FILE, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	/* The newline comes first: a full disk may have cut the last line. */
-	if (fd < 0 || dprintf(fd, "\n%s %ld", site, when) < 0 || tree_close(fd, fsync(fd)) < 0)
+	if (fd < 0 || dprintf(fd, "\n%s %ld", site, when) < 0 || fd_close(fd, fsync(fd)) < 0)
 		fatal("write " PURGED_FILE);
 }
 

@@ -20,6 +20,7 @@
 #include "services/sites/database/accounts/extra.h"
 #include "services/sites/database/accounts/name.h"
 #include "services/sites/database/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/cli/answer.h"
@@ -187,7 +188,7 @@ static int install_key(void *owner, int fd, const char *name, int depth)
 	if (below < 0 || fchown(below, st.st_uid % PARKED_USER, st.st_gid) < 0 ||
 	    fchmod(below, st.st_mode & 0777) < 0)
 		return -1;
-	return tree_close(below, tree_walk_below(fd, name, depth, &below, install_key));
+	return fd_close(below, tree_walk_below(fd, name, depth, &below, install_key));
 }
 
 void request_keys(struct worker_context *context, const struct request *request)

@@ -14,6 +14,7 @@
 #include "services/sites/database/dumps/copy.h"
 #include "services/sites/database/dumps/scratch.h"
 #include "services/sites/database/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/worker/worker.h"
@@ -74,7 +75,7 @@ static bool save(struct database database, const char *path, copy_writer *writer
 
 	if (fd < 0)
 		log_warn("create %s", path);
-	return fd >= 0 && tree_close(fd, writer(&database, fd)) == 0;
+	return fd >= 0 && fd_close(fd, writer(&database, fd)) == 0;
 }
 
 static bool save_all(const char *site, const char *path, copy_writer *writer)

@@ -12,6 +12,7 @@
 #include "services/operation/backup/exclude.h"
 #include "services/operation/backup/task.h"
 #include "services/storage/scrub/extents.h"
+#include "src/base/descriptor.h"
 #include "src/worker/text.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -53,7 +54,7 @@ static int walk(int fd, const char *name, int depth, void *owner, tree_each_entr
 	const int below = tree_open(fd, name);
 
 	return below < 0 ? unless_gone()
-			 : tree_close(below, tree_walk_entries(below, depth, owner, each));
+			 : fd_close(below, tree_walk_entries(below, depth, owner, each));
 }
 
 static uint64_t hash_of(const char *path, ino_t inode)
@@ -115,7 +116,7 @@ static int leave_out_unreadable(struct survey *s, int fd, const char *name)
 	if (errno != EIO)
 		return unless_gone();
 	const int entry = openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	return entry < 0 ? -1 : tree_close(entry, leave_out(s, "damaged"));
+	return entry < 0 ? -1 : fd_close(entry, leave_out(s, "damaged"));
 }
 
 static int look_before(void *owner, int fd, const struct dirent *entry, int depth)

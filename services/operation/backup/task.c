@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/tree.h"
@@ -91,7 +92,7 @@ void task_sync(void)
 {
 	const int fd = task_open(DATA);
 
-	if (tree_close(fd, syncfs(fd)) < 0)
+	if (fd_close(fd, syncfs(fd)) < 0)
 		fatal("write to the disks");
 }
 
@@ -106,7 +107,7 @@ static int lock_file(const char *name, const char *ending, int how)
 		return fd;
 	if (errno != EWOULDBLOCK)
 		fatal("lock %s", path);
-	return tree_close(fd, -1);
+	return fd_close(fd, -1);
 }
 
 int task_lock(const char *site, bool wait)
@@ -135,7 +136,7 @@ bool task_is_claimed(const char *subject)
 {
 	const int fd = lock_file(subject, "claim", LOCK_EX | LOCK_NB);
 
-	return fd < 0 || tree_close(fd, 0);
+	return fd < 0 || fd_close(fd, 0);
 }
 
 const struct cluster_share *task_site(const struct cluster *cluster, const char *name)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "services/sites/share-files/upload.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/percent.h"
 #include "src/base/tree.h"
@@ -86,7 +87,7 @@ int site_path_open(const char *site, const char *path, const char **name)
 	*name = *path ? path : ".";
 	for (const char *end = NULL; fd >= 0 && (end = strchr(*name, '/')); *name = end + 1) {
 		snprintf(part, sizeof(part), "%.*s", (int)(end - *name), *name);
-		fd = tree_close(fd, tree_open(fd, part));
+		fd = fd_close(fd, tree_open(fd, part));
 	}
 	if (fd < 0 || !tree_has(fd, *name))
 		fatal("find %s in %s", site_path_show(path), site);

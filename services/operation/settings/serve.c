@@ -14,6 +14,7 @@
 #include "services/operation/settings/place.h"
 #include "services/operation/settings/settings.h"
 #include "services/operation/settings/store.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 
@@ -38,10 +39,7 @@ static int open_network(const struct settings *settings)
 	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
 	    listen(fd, 64) == 0)
 		return fd;
-	const int saved = errno;
-	close(fd);
-	errno = saved;
-	return -1;
+	return fd_close(fd, -1);
 }
 
 /* For `supervisor apply`: like the control socket, it is root's alone. */

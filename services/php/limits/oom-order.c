@@ -16,6 +16,7 @@
 
 #include "services/php/limits/feature.h"
 #include "services/php/php-cgi/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
@@ -84,7 +85,7 @@ static int read_slice(void *owner, int tree, const char *name, int depth)
 		reading->largest_bytes = bytes;
 		snprintf(reading->largest.text, sizeof(reading->largest.text), "%s", name);
 	}
-	return tree_close(slice, 0);
+	return fd_close(slice, 0);
 }
 
 /* A child inherits the score, so the score alone tells whether it is raised. */
@@ -108,14 +109,15 @@ static void mark_process(long pid, struct marking *marking)
 static int mark_service(void *marking, int slice, const struct dirent *entry, int depth)
 {
 	const int service = entry->d_type == DT_DIR ? tree_open(slice, entry->d_name) : -1;
-	const int fd = service < 0 ? -1
-				   : tree_close(service, openat(service, "cgroup.procs",
-								O_RDONLY | O_CLOEXEC));
+	const int fd =
+		service < 0
+			? -1
+			: fd_close(service, openat(service, "cgroup.procs", O_RDONLY | O_CLOEXEC));
 	FILE *processes = fd < 0 ? NULL : fdopen(fd, "r");
 
 	(void)depth;
 	if (!processes)
-		return fd < 0 ? 0 : tree_close(fd, 0);
+		return fd < 0 ? 0 : fd_close(fd, 0);
 	for (char line[32]; fgets(line, sizeof(line), processes);)
 		mark_process(strtol(line, NULL, 10), marking);
 	fclose(processes);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/process/cgroup.h"
@@ -19,7 +20,7 @@ static int set_frozen(int tree, const char *site, const char *value)
 
 	snprintf(path, sizeof(path), CGROUP_SLICE "%s/cgroup.freeze", site);
 	const int fd = openat(tree, path, O_WRONLY | O_CLOEXEC);
-	return fd < 0 ? -1 : tree_close(fd, (int)write(fd, value, 1));
+	return fd < 0 ? -1 : fd_close(fd, (int)write(fd, value, 1));
 }
 
 void throttle_thaw(int tree, const char *site)

@@ -6,6 +6,7 @@
 
 #include "services/php/processes/feature.h"
 #include "services/php/processes/process.h"
+#include "src/base/descriptor.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -61,7 +62,7 @@ static int print_service(void *owner, int slice, const char *name, int depth)
 	const struct processes processes = processes_read(&table->arena, service);
 	for (size_t i = 0; i < processes.count; i++)
 		print_process(table, name, &processes.all[i]);
-	return tree_close(service, 0);
+	return fd_close(service, 0);
 }
 
 int cmd_ps(int argc, char **argv)

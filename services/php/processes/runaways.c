@@ -14,6 +14,7 @@
 
 #include "services/php/processes/feature.h"
 #include "services/php/processes/requests.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/percent.h"
 #include "src/base/tree.h"
@@ -139,7 +140,7 @@ static int look_at_slice(void *owner, int tree, const char *name, int depth)
 			  "%s: a page keeps a processor busy, outside any request or in an endless "
 			  "one; see `supervisor ps %s`",
 			  site->name, site->name);
-	return tree_close(service, 0);
+	return fd_close(service, 0);
 }
 
 int runaways_worker(int argc, char **argv)

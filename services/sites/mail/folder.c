@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "services/sites/mail/count.h"
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 #include "src/site/quarantine.h"
 #include "src/site/served.h"
@@ -24,7 +25,7 @@ static int open_queue(int root, const char *site)
 {
 	const int top = served_open(root, site, O_DIRECTORY);
 
-	return top < 0 ? -1 : tree_close(top, served_open(top, QUEUE_FOLDER, O_DIRECTORY));
+	return top < 0 ? -1 : fd_close(top, served_open(top, QUEUE_FOLDER, O_DIRECTORY));
 }
 
 static bool is_missing(int error)
@@ -161,7 +162,7 @@ long folder_hold(int root, const char *site)
 	for (long before = -1; count > before;) {
 		before = count;
 		if (tree_walk_entries(folder, 0, &count, hold_entry) < 0)
-			return tree_close(folder, -1);
+			return fd_close(folder, -1);
 	}
 	close(folder);
 	if (count > 0)

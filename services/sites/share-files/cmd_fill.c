@@ -14,6 +14,7 @@
 #include "services/sites/share-files/feature.h"
 #include "services/sites/share-files/share-files.h"
 #include "services/sites/share-files/upload.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
@@ -109,7 +110,7 @@ static int open_source(const char *source, pid_t *reader)
 		log_warn("%s", source);
 		return -1;
 	}
-	return S_ISDIR(st.st_mode) ? tree_close(fd, open_directory(fd, reader)) : fd;
+	return S_ISDIR(st.st_mode) ? fd_close(fd, open_directory(fd, reader)) : fd;
 }
 
 /* Prints what the service says until it has said how it ended. Exit code. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/seed.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/site/serving.h"
@@ -156,7 +157,7 @@ static bool has_step(int root_fd, const char *share_name, const char *node)
 	const int fd = tree_open(root_fd, path);
 	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 	if (!dir)
-		return fd >= 0 && tree_close(fd, 1);
+		return fd >= 0 && fd_close(fd, 1);
 	for (const struct dirent *entry = NULL; (entry = readdir(dir));) {
 		const char *at = strchr(entry->d_name, '@');
 		empty &= entry->d_name[0] == '.';

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/tree.h"
@@ -16,13 +17,13 @@
 static long end_in(const char *directory, const struct cluster_share *site)
 {
 	const int root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	const int top = root < 0 ? -1 : tree_close(root, tree_open(root, site->name));
+	const int top = root < 0 ? -1 : fd_close(root, tree_open(root, site->name));
 
 	if (top < 0)
 		return errno == ENOENT ? 0 : -1;
 	const long count = sessions_end(top);
 	/* They must not return after a power cut. */
-	return tree_close(top, count > 0 ? syncfs(top) : 0) < 0 ? -1 : count;
+	return fd_close(top, count > 0 ? syncfs(top) : 0) < 0 ? -1 : count;
 }
 
 int end_sessions_serve(int client, const char *directory)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
@@ -25,7 +26,7 @@ static int publish(const char *draft, const char *path)
 	if (fd < 0)
 		return -1;
 	if (fchmod(fd, 0400) < 0 || fchown(fd, SSH_USER, SSH_USER) < 0 || fsync(fd) < 0)
-		return tree_close(fd, -1);
+		return fd_close(fd, -1);
 	close(fd);
 	return link(draft, path) == 0 || errno == EEXIST ? 0 : -1;
 }

@@ -11,6 +11,7 @@
 
 #include "services/sites/share-files/seed.h"
 #include "services/sites/share-files/share-files.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 
@@ -77,7 +78,7 @@ int make_new(const char *directory, gid_t group, const char *address)
 	}
 	/* A thousand new sites take minutes. The requests that are repeated meanwhile are dropped. */
 	if (flock(root_fd, address ? LOCK_EX | LOCK_NB : LOCK_EX) < 0 && errno == EWOULDBLOCK)
-		return tree_close(root_fd, 0);
+		return fd_close(root_fd, 0);
 	worker_load(&context);
 	int result = make_missing(&context, root_fd, group, address);
 	if (syncfs(root_fd) < 0)

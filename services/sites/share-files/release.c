@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/share-owner.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/owners.h"
@@ -112,7 +113,7 @@ void release_step(struct release *release)
 		release->pending = release->pending->next;
 		if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP))
 			continue;
-		if (fd < 0 || tree_close(fd, release_site(release, fd, name)) < 0)
+		if (fd < 0 || fd_close(fd, release_site(release, fd, name)) < 0)
 			log_warn("find the owner of the removed site %s", name);
 	}
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/site/served.h"
@@ -87,7 +88,7 @@ static int lock_filling(int root_fd, const char *share_name, int how)
 		/* Whoever had it may have removed it in between. */
 		if (locked && hold(fd))
 			return fd;
-		if (tree_close(fd, locked ? 0 : -1) < 0 && errno != EINTR)
+		if (fd_close(fd, locked ? 0 : -1) < 0 && errno != EINTR)
 			return -1;
 	}
 }
@@ -211,7 +212,7 @@ static int move_in(int root_fd, int filling_fd, const char *share_name)
 	int share_fd = tree_open(root_fd, share_name);
 
 	if (share_fd >= 0 &&
-	    tree_close(share_fd, tree_move_in(filling_fd, "whole", share_fd, &merge)) == 0)
+	    fd_close(share_fd, tree_move_in(filling_fd, "whole", share_fd, &merge)) == 0)
 		return 0;
 	log_warn("%s: move its files in", share_name);
 	return -1;

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/tree.h"
@@ -67,7 +68,7 @@ static int change_one(struct change *change, int directory_fd, const char *name)
 	if (!good && errno != ENOENT && change->failed++ == 0)
 		log_warn("change the owner of a file");
 	if (fd >= 0 && !S_ISDIR(st.st_mode))
-		return tree_close(fd, -1);
+		return fd_close(fd, -1);
 	return fd;
 }
 
@@ -84,7 +85,7 @@ static tree_each change_entry;
 /* Everything below a directory; closes `fd`. The site may go on changing it meanwhile. */
 static void change_below(struct change *change, int fd, int depth)
 {
-	if ((fd < 0 || tree_close(fd, tree_walk(fd, depth, change, change_entry)) < 0) &&
+	if ((fd < 0 || fd_close(fd, tree_walk(fd, depth, change, change_entry)) < 0) &&
 	    change->failed++ == 0)
 		log_warn("look into a directory, %d deep", depth);
 }
@@ -177,7 +178,7 @@ bool owner_give(int root, const char *site, uid_t user, gid_t group)
 
 	if (fd < 0)
 		log_warn("open the directory of %s", site);
-	return fd >= 0 && tree_close(fd, owner_change(fd, user, group)) == 0;
+	return fd >= 0 && fd_close(fd, owner_change(fd, user, group)) == 0;
 }
 
 /*
@@ -193,7 +194,7 @@ static bool await_turn(const struct worker_context *context, const struct cluste
 	while (share->address->prefer != context->self && !serving_is(share->address->name, NULL) &&
 	       loop_now_ms() < end_ms) {
 		const int fd = tree_open(root, share->name);
-		if (fd >= 0 && tree_close(fd, owners_read(fd, &owners)) == 0 &&
+		if (fd >= 0 && fd_close(fd, owners_read(fd, &owners)) == 0 &&
 		    !owners_pending(&owners, user))
 			return false;
 		worker_status("waits until %s has given the site to user %u",

@@ -20,6 +20,7 @@
 #include "services/sites/mail/folder.h"
 #include "services/sites/share-files/feature.h"
 #include "services/sites/ssh/uploads.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/budget.h"
@@ -120,7 +121,7 @@ static int repair(int top, const struct item *item, uid_t user)
 	const int folder = tree_open(top, item->folder);
 	if (folder < 0)
 		return errno == ENOENT ? 0 : -1;
-	return tree_close(folder, repair_in(folder, item, user));
+	return fd_close(folder, repair_in(folder, item, user));
 }
 
 struct site_state {
@@ -171,7 +172,7 @@ static time_t budgets_since(int root)
 	const int fd = openat(root, BUDGETS_SINCE, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
 	struct stat st;
 
-	if (fd >= 0 && tree_close(fd, fstat(fd, &st)) == 0)
+	if (fd >= 0 && fd_close(fd, fstat(fd, &st)) == 0)
 		return st.st_mtime;
 	log_warn("open " BUDGETS_SINCE);
 	return 0;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "services/sites/share-files/share-files.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/tree.h"
@@ -94,7 +95,7 @@ static int sweep_entry(void *owner, int fd, const struct dirent *entry, int dept
 	if (entry->d_type == DT_DIR) {
 		const int below = take_step(sweep) ? tree_open(fd, entry->d_name) : -1;
 		if (below >= 0)
-			tree_close(below, tree_walk_entries(below, depth + 1, sweep, sweep_entry));
+			fd_close(below, tree_walk_entries(below, depth + 1, sweep, sweep_entry));
 	} else if (is_left_over(entry->d_name)) {
 		sweep->deleted += delete_one(fd, entry->d_name, sweep->request);
 	}

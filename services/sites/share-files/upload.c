@@ -24,6 +24,7 @@
 #include "services/sites/share-files/complete.h"
 #include "services/sites/share-files/inspect.h"
 #include "services/sites/share-files/seed.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
@@ -354,8 +355,8 @@ static int open_below(int fd, const char *path, const struct tree_owner *owner)
 		const bool made = owner && mkdirat(at, part, 0755) == 0;
 		int next = !owner || made || errno == EEXIST ? tree_open(at, part) : -1;
 		if (made && next >= 0 && fchown(next, owner->uid, owner->gid) < 0)
-			next = tree_close(next, -1);
-		at = tree_close(at, next);
+			next = fd_close(next, -1);
+		at = fd_close(at, next);
 		path += length + (path[length] == '/');
 	}
 	return at;
@@ -443,9 +444,7 @@ static int fill_stage(struct upload *u)
 		close(above_fd);
 	if (into_fd >= 0)
 		close(into_fd);
-	if (stage_fd >= 0)
-		close(stage_fd);
-	return result;
+	return fd_close(stage_fd, result);
 }
 
 /* The link leads to the new path in one moment. */
@@ -467,7 +466,7 @@ static int move_link(const struct upload *u)
 	if (symlinkat(target, u->filling_fd, draft) == 0 &&
 	    fchownat(u->filling_fd, draft, u->share->user, u->owner.gid, AT_SYMLINK_NOFOLLOW) == 0)
 		result = renameat(u->filling_fd, draft, at, slash ? slash + 1 : u->request.link);
-	return tree_close(at, result) < 0 ? -1 : syncfs(u->share_fd);
+	return fd_close(at, result) < 0 ? -1 : syncfs(u->share_fd);
 }
 
 /* --- a client */

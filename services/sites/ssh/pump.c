@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 /* One direction: what was read is looked at message by message, and then written. */
@@ -31,8 +32,7 @@ static bool look(struct way *way, struct uploads *uploads, bool asks)
 	if (length > SFTP_MESSAGE_BYTES) {
 		log_warnx("found what is no message of SFTP");
 		way->there = way->ready;
-		close(way->from);
-		way->from = -1;
+		fd_drop(&way->from);
 		return false;
 	}
 	memcpy(message, at, length);
@@ -55,11 +55,8 @@ static bool look(struct way *way, struct uploads *uploads, bool asks)
 
 static void finish(struct way *way)
 {
-	if (way->from >= 0)
-		close(way->from);
-	if (way->to >= 0)
-		close(way->to);
-	way->from = way->to = -1;
+	fd_drop(&way->from);
+	fd_drop(&way->to);
 }
 
 static void take(struct way *way)
@@ -76,8 +73,7 @@ static void take(struct way *way)
 	if (got > 0)
 		way->there += (size_t)got;
 	if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
-		close(way->from);
-		way->from = -1;
+		fd_drop(&way->from);
 	}
 }
 

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 static const uint8_t key_context[] = "supervisor dlm link 1";
@@ -207,9 +208,7 @@ static void start_connect(struct link *link, uint64_t now_ms)
 	link->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (link->fd < 0 || bind(link->fd, (struct sockaddr *)&from, sizeof(from)) < 0) {
 		say_once(link, "bind to this node's address", errno);
-		if (link->fd >= 0)
-			close(link->fd);
-		link->fd = -1;
+		fd_drop(&link->fd);
 		return;
 	}
 	link->state = LINK_CONNECTING;
@@ -364,8 +363,6 @@ size_t link_poll(const struct link *link, struct pollfd fds[LINK_POLL_FDS], uint
 void link_close(struct link *link)
 {
 	drop(link);
-	if (link->listen_fd >= 0)
-		close(link->listen_fd);
-	link->listen_fd = -1;
+	fd_drop(&link->listen_fd);
 	sodium_memzero(link->key, sizeof(link->key));
 }

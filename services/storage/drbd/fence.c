@@ -27,7 +27,9 @@
 #include "services/storage/drbd/fence_disk.h"
 #include "services/storage/drbd/fence_local.h"
 #include "src/base/clock.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
+#include "src/base/subprocess.h"
 #include "src/cluster/words.h"
 #include "src/config/timers.h"
 #include "src/kernel/disks.h"
@@ -376,15 +378,11 @@ static void begin_cut(struct fencer *f)
 static void end_tool(struct fencer *f)
 {
 	char text[64];
-	int status = 0;
 
 	if (read(f->tool_fd, text, sizeof(text)) > 0)
 		return;
-	close(f->tool_fd);
-	f->tool_fd = -1;
-	while (waitpid(f->tool_pid, &status, 0) < 0 && errno == EINTR)
-		;
-	const int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	fd_drop(&f->tool_fd);
+	const int code = subprocess_wait(f->tool_pid);
 	if (f->puts_away) {
 		f->puts_away = false;
 		if (code != 0) {

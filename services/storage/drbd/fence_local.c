@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/cluster/fence.h"
 
 char *fence_socket_path(char *path, size_t path_bytes)
@@ -27,9 +28,7 @@ void fence_client_init(struct fence_client *client, enum fence_client_kind kind)
 
 void fence_client_close(struct fence_client *client)
 {
-	if (client->fd >= 0)
-		close(client->fd);
-	client->fd = -1;
+	fd_drop(&client->fd);
 	client->known = false;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 
@@ -101,7 +102,6 @@ void drbd_watch_close(struct drbd_watch *watch)
 		kill(watch->pid, SIGKILL);
 		subprocess_wait(watch->pid);
 	}
-	if (watch->fd >= 0)
-		close(watch->fd);
-	watch->fd = watch->pid = -1;
+	fd_drop(&watch->fd);
+	watch->pid = -1;
 }

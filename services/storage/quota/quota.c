@@ -17,6 +17,7 @@
 #include "services/storage/quota/feature.h"
 #include "services/storage/quota/shortage.h"
 #include "services/storage/quota/table.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
@@ -133,7 +134,7 @@ static bool has_old_owner(const struct cluster_share *share)
 	struct owners owners;
 	const int fd = open_served(share);
 
-	return fd >= 0 && tree_close(fd, owners_read(fd, &owners)) == 0 &&
+	return fd >= 0 && fd_close(fd, owners_read(fd, &owners)) == 0 &&
 	       owners_pending(&owners, share->user);
 }
 

@@ -7,6 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 #include "src/site/quarantine.h"
 
@@ -87,5 +88,5 @@ int count_tree(const char *directory, struct count *counts, size_t length)
 	struct walk walk = {counts, length};
 	const int fd = tree_open(AT_FDCWD, directory);
 
-	return fd < 0 ? -1 : tree_close(fd, tree_walk(fd, 0, &walk, visit));
+	return fd < 0 ? -1 : fd_close(fd, tree_walk(fd, 0, &walk, visit));
 }

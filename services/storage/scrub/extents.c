@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "services/storage/ocfs2/superblock.h"
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 
 #define BATCH_EXTENTS 128
@@ -65,9 +66,9 @@ enum extents extents_check(int fd, const char *name, const struct stat *st)
 
 	if (file < 0)
 		return errno == EIO ? EXTENTS_DAMAGED : EXTENTS_SOUND;
-	const int result = tree_close(file, syscall(SYS_ioctl, file, FS_IOC_FIEMAP, &count) < 0
-						    ? -1
-						    : each_shared(file, stop));
+	const int result = fd_close(file, syscall(SYS_ioctl, file, FS_IOC_FIEMAP, &count) < 0
+						  ? -1
+						  : each_shared(file, stop));
 	/* EROFS is how some checks of the extent tree fail. */
 	if (result < 0 && (errno == EIO || errno == EROFS))
 		return EXTENTS_DAMAGED;
@@ -93,7 +94,7 @@ bool extents_unshare(int fd, const char *name)
 	for (int i = 0; i < RECALL_TRIES; i++) {
 		const int file = openat(fd, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 		if (file >= 0)
-			return tree_close(file, each_shared(file, unshare_extent)) == 0;
+			return fd_close(file, each_shared(file, unshare_extent)) == 0;
 		if (errno != EWOULDBLOCK)
 			break;
 		poll(NULL, 0, RECALL_MS); /* a client returns its NFS delegation */

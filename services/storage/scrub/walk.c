@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "services/storage/scrub/extents.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
@@ -127,6 +128,6 @@ bool walk_path_is_damaged(const char *top, const char *path)
 
 	snprintf(copy, sizeof(copy), "%s%s", top, strcmp(path, "/") == 0 ? "" : path);
 	while (fd >= 0 && strchr(rest, '/'))
-		fd = tree_close(fd, tree_open(fd, strsep(&rest, "/")));
-	return fd >= 0 && tree_close(fd, walk_entry_is_damaged(fd, rest));
+		fd = fd_close(fd, tree_open(fd, strsep(&rest, "/")));
+	return fd >= 0 && fd_close(fd, walk_entry_is_damaged(fd, rest));
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "src/base/buffer.h"
+#include "src/base/descriptor.h"
 #include "src/base/tree.h"
 #include "src/syntax/moment.h"
 
@@ -38,12 +39,12 @@ static int open_file(int data, const char *site, time_t now)
 {
 	char day[ARCHIVE_DAY_BYTES];
 	const int top = make_folder(data, ARCHIVE);
-	const int folder = top < 0 ? -1 : tree_close(top, make_folder(top, archive_day(now, day)));
+	const int folder = top < 0 ? -1 : fd_close(top, make_folder(top, archive_day(now, day)));
 
-	return folder < 0 ? -1
-			  : tree_close(folder,
-				       openat(folder, site,
-					      O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
+	return folder < 0
+		       ? -1
+		       : fd_close(folder, openat(folder, site,
+						 O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
 }
 
 /* With one call, because both web nodes may send lines at once. */
@@ -82,11 +83,11 @@ int archive_append(int data, const char *site, const char *lines, size_t bytes)
 	const uint64_t most = MAX(disk.f_blocks * disk.f_frsize / FILE_DIVISOR, FILE_BYTES_MIN);
 	const int fd = open_file(data, site, now);
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return fd < 0 ? -1 : tree_close(fd, -1);
+		return fd < 0 ? -1 : fd_close(fd, -1);
 	errno = EFBIG;
 	if ((uint64_t)st.st_size >= most ||
 	    write_lines(fd, lines, bytes, now, most - (uint64_t)st.st_size) < 0)
-		return tree_close(fd, -1);
+		return fd_close(fd, -1);
 	return fd;
 }
 
@@ -111,7 +112,7 @@ static int delete_file(void *site, int top, const char *day, int depth)
 	const int folder = tree_open(top, day);
 
 	(void)depth;
-	return folder < 0 ? -1 : tree_close(folder, tree_remove(folder, *(const char **)site));
+	return folder < 0 ? -1 : fd_close(folder, tree_remove(folder, *(const char **)site));
 }
 
 int archive_delete_site(int data, const char *site)

@@ -24,6 +24,7 @@
 #include "services/web/backends/feature.h"
 #include "services/web/backends/gate.h"
 #include "services/web/backends/turns.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/cli/client.h"
 #include "src/kernel/bpf.h"
@@ -65,9 +66,7 @@ static int attach(struct gate *gate, int program)
 
 static void open_wide(struct gate *gate)
 {
-	if (gate->link_fd >= 0)
-		close(gate->link_fd); /* the kernel takes the program away with it */
-	gate->link_fd = -1;
+	fd_drop(&gate->link_fd); /* the kernel takes the program away with it */
 }
 
 static void set_gate(struct gate *gate)

@@ -1,10 +1,9 @@
 #include "services/web/backends/turns.h"
 
-#include <errno.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/kernel/bpf.h"
 
 #define LIGHTTPD_PORT 81 /* lighttpd.service */
@@ -34,8 +33,5 @@ int turns_attach(int cgroup_fd)
 	if (program < 0)
 		return -1;
 	const int link = bpf_attach(program, (uint32_t)cgroup_fd, BPF_CGROUP_INET4_CONNECT, 0);
-	const int error = errno;
-	close(program);
-	errno = error;
-	return link < 0 ? -1 : 0;
+	return fd_close(program, link < 0 ? -1 : 0);
 }

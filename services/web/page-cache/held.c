@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "services/web/page-cache/feature.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
@@ -118,7 +119,7 @@ static void watch_sites(const struct cluster *cluster, tree_each *each_page)
 		unknown[directory.port] = false;
 		add(path, IN_MOVED_TO, directory);
 		const int fd = tree_open(AT_FDCWD, path);
-		if (fd < 0 || tree_close(fd, tree_walk(fd, 0, &directory, each_page)) < 0) {
+		if (fd < 0 || fd_close(fd, tree_walk(fd, 0, &directory, each_page)) < 0) {
 			log_warn("read %s", path);
 			unknown[directory.port] = true;
 		}

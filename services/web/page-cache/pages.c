@@ -13,6 +13,7 @@
 
 #include "services/web/page-cache/feature.h"
 #include "services/web/page-cache/held.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
@@ -62,7 +63,7 @@ static void for_each_page(const char *site, tree_each *each, void *owner)
 {
 	const int fd = tree_open(pages, site);
 
-	if (fd >= 0 && tree_close(fd, tree_walk(fd, 0, owner, each)) < 0)
+	if (fd >= 0 && fd_close(fd, tree_walk(fd, 0, owner, each)) < 0)
 		log_warn("read the cache of %s", site);
 }
 

@@ -10,6 +10,7 @@
 
 #include "services/sites/database/dumps/dump_filter.h"
 #include "services/sites/database/dumps/facts.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/tree.h"
@@ -100,7 +101,7 @@ time_t copy_keep(const struct database *database, const char *folder, const char
 	const int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
 		log_warn("create %s", draft);
-	} else if (tree_close(fd, copy_write_readable(database, fd)) == 0) {
+	} else if (fd_close(fd, copy_write_readable(database, fd)) == 0) {
 		if (rename(draft, path) == 0 && replace_sync_directory(folder) == 0 &&
 		    replace_sync_directory(parent) == 0)
 			return now;
@@ -129,7 +130,7 @@ int copy_pin(const char *folder, const char *path)
 	if (fd >= 0 && flock(fd, LOCK_EX) == 0 && replace_sync_directory(folder) == 0)
 		return fd;
 	log_warn("create %s" COPY_PIN, path);
-	return tree_close(fd, -1);
+	return fd_close(fd, -1);
 }
 
 void copy_each_abandoned(const char *folder, const void *owner,
@@ -143,7 +144,7 @@ void copy_each_abandoned(const char *folder, const void *owner,
 		return;
 	for (char **path = found.gl_pathv; *path; path++) {
 		const int fd = open(*path, O_RDONLY | O_CLOEXEC);
-		if (fd < 0 || tree_close(fd, flock(fd, LOCK_SH | LOCK_NB)) < 0)
+		if (fd < 0 || fd_close(fd, flock(fd, LOCK_SH | LOCK_NB)) < 0)
 			continue;
 		char *label = *path + strlen(folder) + 1, *site = strpbrk(label, COPY_OF_SITE);
 		strrchr(label, 'T')[-(int)strlen(".YYYY-MM-DD")] = '\0';

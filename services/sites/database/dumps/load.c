@@ -12,6 +12,7 @@
 #include "services/sites/database/dumps/dump.h"
 #include "services/sites/database/dumps/load_input.h"
 #include "services/sites/database/dumps/scratch.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/sessions.h"
@@ -318,5 +319,5 @@ int load_database(const struct load_request *request)
 	else
 		leave_unchanged(&load);
 	load_file_close(&load.input);
-	return tree_close(pin, result);
+	return fd_close(pin, result);
 }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 static bool is_foreign(int directory)
@@ -31,12 +32,8 @@ static int open_path(const char *path, bool *foreign)
 	for (char *part = strtok_r(parts, "/", &rest); part && fd >= 0;
 	     part = strtok_r(NULL, "/", &rest)) {
 		*foreign |= is_foreign(fd);
-		const int next = openat(
-			fd, part, O_RDONLY | O_CLOEXEC | (*foreign ? O_NOFOLLOW | O_NONBLOCK : 0));
-		const int error = errno;
-		close(fd);
-		fd = next;
-		errno = error;
+		const int guards = *foreign ? O_NOFOLLOW | O_NONBLOCK : 0;
+		fd = fd_close(fd, openat(fd, part, O_RDONLY | O_CLOEXEC | guards));
 	}
 	return fd;
 }
@@ -47,9 +44,8 @@ static bool copy(int from, int to)
 	ssize_t got;
 
 	while ((got = read(from, bytes, sizeof(bytes))) > 0)
-		for (ssize_t done = 0, sent; done < got; done += sent)
-			if ((sent = write(to, bytes + done, (size_t)(got - done))) < 0)
-				return false;
+		if (!fd_write_all(to, bytes, (size_t)got))
+			return false;
 	return got == 0;
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "src/base/crc32.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
@@ -55,15 +56,15 @@ int aria_log_forget_empty(const char *files)
 	if (read(fd, &control, sizeof(control)) != sizeof(control) ||
 	    memcmp(control.constant, MAGIC, strlen(MAGIC)) != 0 ||
 	    control.checksum != checksum(&control))
-		return tree_close(fd, 0);
+		return fd_close(fd, 0);
 	const uint32_t last = le32toh(control.last_log);
 	if (pages_of(files, last) != 1 || pages_of(files, last - 1) < 2)
-		return tree_close(fd, 0);
+		return fd_close(fd, 0);
 	log_info("Aria's log file %u is empty: going on with the previous one", last);
 	control.last_log = htole32(last - 1);
 	control.checksum = checksum(&control);
 	if (pwrite(fd, &control, sizeof(control), 0) == sizeof(control) && fsync(fd) == 0)
-		return tree_close(fd, 0);
+		return fd_close(fd, 0);
 	log_warn("write %s", path);
-	return tree_close(fd, -1);
+	return fd_close(fd, -1);
 }

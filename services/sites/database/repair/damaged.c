@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/worker/alarms.h"
@@ -38,8 +39,8 @@ static int descend(int parent, const char *name)
 	if (parent < 0)
 		return -1;
 	if (mkdirat(parent, name, 0700) < 0 ? errno != EEXIST : fsync(parent) < 0)
-		return tree_close(parent, -1);
-	return tree_close(parent, tree_open(parent, name));
+		return fd_close(parent, -1);
+	return fd_close(parent, tree_open(parent, name));
 }
 
 static int create_kept(const char *directory, const char *folder)
@@ -54,9 +55,7 @@ static int create_kept(const char *directory, const char *folder)
 
 static int close_folders(const struct folders *folders, int result)
 {
-	if (folders->live >= 0)
-		tree_close(folders->live, 0);
-	return folders->kept >= 0 ? tree_close(folders->kept, result) : result;
+	return fd_close(folders->kept, fd_close(folders->live, result));
 }
 
 /* Without the suffix and the partition. */
@@ -142,7 +141,7 @@ static bool is_fault_of_file(int folder, const char *name)
 {
 	const int fd = openat(folder, name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 
-	return fd >= 0 ? tree_close(fd, 1) : errno == EIO;
+	return fd >= 0 ? fd_close(fd, 1) : errno == EIO;
 }
 
 static int move_file(const struct folders *folders, const char *name)

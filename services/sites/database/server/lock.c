@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
@@ -39,14 +40,9 @@ static struct request request(uint8_t command)
 /* What write(2) returned: here not how much was written, but what the request is answered by. */
 static ssize_t control(const struct request *asked)
 {
-	int fd = open(CONTROL, O_RDWR | O_CLOEXEC);
-	if (fd < 0)
-		return -1;
-	ssize_t answer = write(fd, asked, sizeof(*asked));
-	int error = errno;
-	close(fd);
-	errno = error;
-	return answer;
+	const int fd = open(CONTROL, O_RDWR | O_CLOEXEC);
+
+	return fd < 0 ? -1 : fd_close(fd, (int)write(fd, asked, sizeof(*asked)));
 }
 
 int lock_join(uid_t user)

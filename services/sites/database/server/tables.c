@@ -12,6 +12,7 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/server/upgrade.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tree.h"
@@ -253,7 +254,7 @@ bool tables_have_new_partitions(const char *directory, time_t since)
 	const int top = tree_open(AT_FDCWD, directory);
 
 	return top < 0 ||
-	       tree_close(top, tree_walk_below(top, "files", 0, &since, find_partitions)) != 0;
+	       fd_close(top, tree_walk_below(top, "files", 0, &since, find_partitions)) != 0;
 }
 
 [[noreturn]] void tables_maintain(const char *socket, const char *directory)
