@@ -2,14 +2,14 @@
 
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 void fastcgi_put_header(uint8_t header[FCGI_HEADER_BYTES], const struct fastcgi_record *record)
 {
 	header[0] = FCGI_VERSION;
 	header[1] = record->type;
-	header[2] = (uint8_t)(record->request >> 8);
-	header[3] = (uint8_t)record->request;
-	header[4] = (uint8_t)(record->content_bytes >> 8);
-	header[5] = (uint8_t)record->content_bytes;
+	put16(header + 2, record->request);
+	put16(header + 4, record->content_bytes);
 	header[6] = record->padding_bytes;
 	header[7] = 0;
 }
@@ -18,8 +18,8 @@ bool fastcgi_get_header(const uint8_t header[FCGI_HEADER_BYTES], struct fastcgi_
 {
 	*record = (struct fastcgi_record){
 		.type = header[1],
-		.request = (uint16_t)(header[2] << 8 | header[3]),
-		.content_bytes = (uint16_t)(header[4] << 8 | header[5]),
+		.request = get16(header + 2),
+		.content_bytes = get16(header + 4),
 		.padding_bytes = header[6],
 	};
 	return header[0] == FCGI_VERSION;
@@ -37,10 +37,7 @@ static size_t put_length(uint8_t *to, size_t length)
 		to[0] = (uint8_t)length;
 		return 1;
 	}
-	to[0] = (uint8_t)(length >> 24 | 0x80);
-	to[1] = (uint8_t)(length >> 16);
-	to[2] = (uint8_t)(length >> 8);
-	to[3] = (uint8_t)length;
+	put32(to, (uint32_t)length | 0x80000000);
 	return 4;
 }
 

@@ -1,4 +1,5 @@
 /* The content of a heartbeat: changes first, then what was asked for, then differences. */
+#include "src/base/bytes.h"
 #include "src/cluster/step.h"
 
 #include <string.h>
@@ -8,11 +9,9 @@
 uint32_t membership_tags_hash(const char *text, size_t bytes)
 {
 	/* FNV-1a. The text is its sender's own; nobody gains by a collision. */
-	uint32_t hash = 2166136261u;
 	if (bytes == 0)
 		return 0;
-	for (size_t i = 0; i < bytes; i++)
-		hash = (hash ^ (uint8_t)text[i]) * 16777619u;
+	const uint32_t hash = fnv32(text, bytes);
 	return hash != 0 ? hash : 1;
 }
 

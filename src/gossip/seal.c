@@ -3,8 +3,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "src/base/bytes.h"
 #include "src/base/x25519.h"
-#include "src/gossip/bytes.h"
 #include "src/gossip/conflict.h"
 
 #define US_PER_MS 1000u

@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "src/gossip/bytes.h"
+#include "src/base/bytes.h"
 
 #define FENCE_FLAGS \
 	(FENCE_SHOWS_FREE | FENCE_SHOWS_CONSISTENT | FENCE_SHOWS_OUTDATED | FENCE_SHOWS_RENEW)

@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "src/gossip/bytes.h"
+#include "src/base/bytes.h"
 
 #define FLAG_REPLY 0x01u /* of a heartbeat */
 

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "src/base/bytes.h"
 #include "src/base/clock.h"
 #include "src/base/descriptor.h"
 
@@ -19,17 +20,6 @@
 
 static const uint8_t no_mac[ARP_MAC_BYTES];
 static const uint8_t everyone[ARP_MAC_BYTES] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-
-static void put16(uint8_t *at, uint16_t value)
-{
-	at[0] = (uint8_t)(value >> 8);
-	at[1] = (uint8_t)value;
-}
-
-static uint16_t get16(const uint8_t *at)
-{
-	return (uint16_t)(at[0] << 8 | at[1]);
-}
 
 void arp_write(const struct arp_packet *packet, uint8_t bytes[ARP_PACKET_BYTES])
 {

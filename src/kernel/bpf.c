@@ -13,6 +13,32 @@ int bpf_call(int command, union bpf_attr *attributes)
 	return (int)syscall(SYS_bpf, command, attributes, sizeof(*attributes));
 }
 
+int bpf_map_create(uint32_t type, size_t key_bytes, size_t value_bytes, uint32_t entries,
+		   uint32_t flags)
+{
+	union bpf_attr attributes;
+
+	memset(&attributes, 0, sizeof(attributes));
+	attributes.map_type = type;
+	attributes.key_size = (uint32_t)key_bytes;
+	attributes.value_size = (uint32_t)value_bytes;
+	attributes.max_entries = entries;
+	attributes.map_flags = flags;
+	return bpf_call(BPF_MAP_CREATE, &attributes);
+}
+
+int bpf_map_call(int command, int map, const void *key, void *value, uint64_t flags)
+{
+	union bpf_attr attributes;
+
+	memset(&attributes, 0, sizeof(attributes));
+	attributes.map_fd = (uint32_t)map;
+	attributes.key = (uintptr_t)key;
+	attributes.value = (uintptr_t)value;
+	attributes.flags = flags;
+	return map < 0 ? -1 : bpf_call(command, &attributes);
+}
+
 static uint64_t pointer(const void *to)
 {
 	return (uint64_t)(uintptr_t)to;

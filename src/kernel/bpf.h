@@ -16,6 +16,12 @@
 
 /* bpf(2). Attributes that are not given must be 0. */
 int bpf_call(int command, union bpf_attr *attributes);
+/* A descriptor, or -1 with errno. */
+int bpf_map_create(uint32_t type, size_t key_bytes, size_t value_bytes, uint32_t entries,
+		   uint32_t flags);
+/* BPF_MAP_…_ELEM, or BPF_MAP_GET_NEXT_KEY: then `key` may be NULL, and `value` gets the next one.
+ * -1 for a negative `map`, without a system call. */
+int bpf_map_call(int command, int map, const void *key, void *value, uint64_t flags);
 /* Of a type (BPF_PROG_TYPE_…), to be attached so (BPF_CGROUP_…, BPF_XDP). A descriptor, -1 with
  * errno; what the kernel's verifier finds wrong is said. */
 int bpf_load(uint32_t type, uint32_t attach_type, const struct bpf_insn *insn, size_t count);

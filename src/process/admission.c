@@ -25,23 +25,12 @@ static uint32_t port_limit(const struct service_def *owner, uint32_t address)
 	return owner->listen_from_root && address == INADDR_LOOPBACK ? IPPORT_RESERVED : 0;
 }
 
-static int map_call(int command, int map, const void *key, void *value)
-{
-	union bpf_attr attributes;
-
-	memset(&attributes, 0, sizeof(attributes));
-	attributes.map_fd = (uint32_t)map;
-	attributes.key = (uintptr_t)key;
-	attributes.value = (uintptr_t)value;
-	return bpf_call(command, &attributes);
-}
-
 static bool store(int map, const struct service_def *owner, uint32_t address)
 {
 	uint32_t limit = port_limit(owner, address);
 
-	return (limit ? map_call(BPF_MAP_UPDATE_ELEM, map, &address, &limit)
-		      : map_call(BPF_MAP_DELETE_ELEM, map, &address, NULL)) == 0;
+	return (limit ? bpf_map_call(BPF_MAP_UPDATE_ELEM, map, &address, &limit, 0)
+		      : bpf_map_call(BPF_MAP_DELETE_ELEM, map, &address, NULL, 0)) == 0;
 }
 
 int admission_update(int map, const struct service_def *owner)
@@ -50,8 +39,9 @@ int admission_update(int map, const struct service_def *owner)
 	size_t count = 0;
 	bool good = true;
 
-	while (count < ENTRIES_MAX && map_call(BPF_MAP_GET_NEXT_KEY, map,
-					       count ? &old[count - 1] : NULL, &old[count]) == 0)
+	while (count < ENTRIES_MAX &&
+	       bpf_map_call(BPF_MAP_GET_NEXT_KEY, map, count ? &old[count - 1] : NULL, &old[count],
+			    0) == 0)
 		count++;
 	if (count < ENTRIES_MAX && errno != ENOENT)
 		return -1;
@@ -65,13 +55,8 @@ int admission_update(int map, const struct service_def *owner)
 /* Its memory is allocated now, so that an update needs none. */
 static int create_map(void)
 {
-	union bpf_attr create;
-
-	memset(&create, 0, sizeof(create));
-	create.map_type = BPF_MAP_TYPE_HASH;
-	create.key_size = create.value_size = sizeof(uint32_t);
-	create.max_entries = ENTRIES_MAX;
-	return bpf_call(BPF_MAP_CREATE, &create);
+	return bpf_map_create(BPF_MAP_TYPE_HASH, sizeof(uint32_t), sizeof(uint32_t), ENTRIES_MAX,
+			      0);
 }
 
 static int load_filter(int map)

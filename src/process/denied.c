@@ -80,7 +80,6 @@ struct count {
 #define SHIFT(way, to, value)  INSN(BPF_ALU64 | (way) | BPF_K, to, 0, 0, value)
 #define SKIP_IF(reg, value, n) INSN(BPF_JMP32 | BPF_JEQ | BPF_K, reg, 0, n, value)
 #define SKIP_IF_ZERO(reg, n)   INSN(BPF_JMP | BPF_JEQ | BPF_K, reg, 0, n, 0)
-#define SKIP(n)		       INSN(BPF_JMP | BPF_JA, 0, 0, n, 0)
 #define MAP(to)                                                       \
 	INSN(BPF_LD | BPF_IMM | BPF_DW, to, BPF_PSEUDO_MAP_FD, 0, 0), \
 	{                                                             \
@@ -323,25 +322,15 @@ static int attach_refusals(const struct denied *denied, const struct stat *own)
 	return fd_close(program, probe); /* the probe holds it */
 }
 
-static int make_map(uint32_t type, uint32_t key, uint32_t value, uint32_t entries)
-{
-	return bpf_call(BPF_MAP_CREATE, &(union bpf_attr){
-						.map_type = type,
-						.key_size = key,
-						.value_size = value,
-						.max_entries = entries,
-					});
-}
-
 /* BPF descriptors are close-on-exec by themselves. */
 static int attach(struct denied *denied)
 {
 	size_t page = (size_t)sysconf(_SC_PAGESIZE);
 	size_t ring = RING_BYTES < page ? page : RING_BYTES;
 
-	denied->counts_fd =
-		make_map(BPF_MAP_TYPE_HASH, sizeof(uint64_t), sizeof(struct count), SERVICES_MAX);
-	denied->ring_fd = make_map(BPF_MAP_TYPE_RINGBUF, 0, 0, (uint32_t)ring);
+	denied->counts_fd = bpf_map_create(BPF_MAP_TYPE_HASH, sizeof(uint64_t),
+					   sizeof(struct count), SERVICES_MAX, 0);
+	denied->ring_fd = bpf_map_create(BPF_MAP_TYPE_RINGBUF, 0, 0, (uint32_t)ring, 0);
 	if (denied->counts_fd < 0 || denied->ring_fd < 0)
 		return -1;
 	void *consumer = mmap(NULL, page, PROT_READ | PROT_WRITE, MAP_SHARED, denied->ring_fd, 0);
@@ -382,13 +371,8 @@ int denied_open(struct denied *denied)
 
 static int on_count(const struct denied *denied, int command, uint64_t cgroup, struct count *count)
 {
-	if (denied->ring_fd < 0)
-		return -1;
-	return bpf_call(command, &(union bpf_attr){
-					 .map_fd = (uint32_t)denied->counts_fd,
-					 .key = (uintptr_t)&cgroup,
-					 .value = (uintptr_t)count,
-				 });
+	return denied->ring_fd < 0 ? -1
+				   : bpf_map_call(command, denied->counts_fd, &cgroup, count, 0);
 }
 
 void denied_watch(const struct denied *denied, uint64_t cgroup)

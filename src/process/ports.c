@@ -101,14 +101,8 @@ static void add_map_call(struct program *program, int map, int helper)
 /* `tcp-connections`: the open sockets are the keys of a map that has room for just so many. */
 static int make_map(uint32_t most)
 {
-	union bpf_attr create;
-
-	memset(&create, 0, sizeof(create));
-	create.map_type = BPF_MAP_TYPE_HASH;
-	create.key_size = create.value_size = sizeof(uint64_t);
-	create.max_entries = most;
-	create.map_flags = BPF_F_NO_PREALLOC;
-	return bpf_call(BPF_MAP_CREATE, &create);
+	return bpf_map_create(BPF_MAP_TYPE_HASH, sizeof(uint64_t), sizeof(uint64_t), most,
+			      BPF_F_NO_PREALLOC);
 }
 
 /* It removes a socket from the map when it is closed. */

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "src/base/bytes.h"
 #include "src/syntax/host.h"
 #include "src/syntax/values.h"
 
@@ -17,11 +18,7 @@
 /* Ports and directories are derived from it: it must never change. */
 static uint32_t host_hash(const char *name)
 {
-	uint32_t hash = 2166136261u;
-
-	for (; *name; name++)
-		hash = (hash ^ (uint8_t)*name) * 16777619u;
-	return hash;
+	return fnv32(name, strlen(name));
 }
 
 bool site_name(const char *text, char name[NAME_BYTES])

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 /* linux/nfsd/export.h */
 #define EXPORT_READONLY	  0x0001
 #define EXPORT_ROOTSQUASH 0x0004
@@ -31,12 +33,9 @@ const char *exports_cache_name(enum exports_cache cache)
  * looks. */
 uint32_t exports_share_id(const char *share_name)
 {
-	uint32_t hash = 2166136261u;
-
-	for (const char *at = share_name; *at != '\0'; at++)
-		hash = (hash ^ (uint8_t)*at) * 16777619u;
 	/* The kernel reads and prints it as a signed number. */
-	hash &= INT32_MAX;
+	const uint32_t hash = fnv32(share_name, strlen(share_name)) & INT32_MAX;
+
 	return hash != 0 ? hash : 1;
 }
 

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 
@@ -39,18 +40,13 @@ static int open_listener(void)
 	return -1;
 }
 
-static uint32_t get(const uint8_t *at)
-{
-	return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
-}
-
 bool rpcbind_reply(const uint8_t *question, size_t bytes, uint8_t reply[RPCBIND_REPLY_BYTES])
 {
 	/* Accepted, no verifier, success, and: yes. */
 	const uint32_t words[] = {LAST_RECORD | (RPCBIND_REPLY_BYTES - 4), 0, REPLY, 0, 0, 0, 0, 1};
 
-	if (bytes < CALL_BYTES || get(question) != (LAST_RECORD | (uint32_t)(bytes - 4)) ||
-	    get(question + 8) != CALL || get(question + 12) != VERSION)
+	if (bytes < CALL_BYTES || get32(question) != (LAST_RECORD | (uint32_t)(bytes - 4)) ||
+	    get32(question + 8) != CALL || get32(question + 12) != VERSION)
 		return false;
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 		const uint32_t word = htonl(words[i]);

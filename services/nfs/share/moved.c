@@ -2,11 +2,11 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "services/node/address/visitor.h"
+#include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/kernel/arp.h"
 #include "src/kernel/netlink.h"
@@ -68,21 +68,13 @@ struct tickler {
 	struct in_addr server;
 };
 
-static struct in6_addr mapped(uint32_t address)
-{
-	struct in6_addr wide = {.s6_addr = {[10] = 0xff, 0xff}};
-
-	memcpy(wide.s6_addr + 12, &address, sizeof(address));
-	return wide;
-}
-
 static void tickle(const struct tcp_connection *connection, void *context)
 {
 	const struct inet_diag_sockid *id = &connection->message.id;
 	const struct tickler *tickler = context;
 	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr = {id->idiag_src[0]}};
-	const struct visitor client = {.client = mapped(id->idiag_src[0]),
-				       .server = mapped(id->idiag_dst[0]),
+	const struct visitor client = {.client = ipv4_mapped(&id->idiag_src[0]),
+				       .server = ipv4_mapped(&id->idiag_dst[0]),
 				       .client_port = ntohs(id->idiag_sport),
 				       .server_port = ntohs(id->idiag_dport)};
 	uint8_t packet[VISITOR_PROBE_BYTES];

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "src/gossip/bytes.h"
+#include "src/base/bytes.h"
 
 enum { FLAG_PUSH = 0x08, FLAG_ACK = 0x10 };
 
@@ -18,12 +18,6 @@ enum {
 	LATER_MS = 1 << 28,
 };
 
-static void map_ipv4(struct in6_addr *address, const uint8_t *bytes)
-{
-	*address = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-	memcpy(address->s6_addr + 12, bytes, 4);
-}
-
 /* Where TCP begins, and how much there is of it; 0: this is no whole packet of it. */
 static size_t read_ip(const uint8_t *p, size_t bytes, struct visitor *visitor, size_t *length)
 {
@@ -32,8 +26,8 @@ static size_t read_ip(const uint8_t *p, size_t bytes, struct visitor *visitor, s
 		if (header < IP4_BYTES || p[9] != IPPROTO_TCP || (get16(p + 6) & 0x3fff) != 0 ||
 		    get16(p + 2) < header)
 			return 0;
-		map_ipv4(&visitor->client, p + 12);
-		map_ipv4(&visitor->server, p + 16);
+		visitor->client = ipv4_mapped(p + 12);
+		visitor->server = ipv4_mapped(p + 16);
 		*length = get16(p + 2) - header;
 		return header;
 	}
@@ -204,10 +198,8 @@ bool visitor_read_message(const uint8_t *bytes, size_t length, struct visitor_me
 /* FNV-1a over what makes a connection. */
 static uint32_t hash(const struct visitor *visitor)
 {
-	uint32_t sum = 2166136261u;
+	uint32_t sum = fnv32(&visitor->client, sizeof(visitor->client));
 
-	for (size_t i = 0; i < sizeof(visitor->client); i++)
-		sum = (sum ^ visitor->client.s6_addr[i]) * 16777619u;
 	sum = (sum ^ visitor->client_port) * 16777619u;
 	sum = (sum ^ visitor->server_port) * 16777619u;
 	return sum ^ sum >> 15;

@@ -30,6 +30,7 @@
 #include "services/node/address/feature.h"
 #include "services/node/address/visitor.h"
 #include "services/node/network/feature.h"
+#include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/kernel/netlink.h"
@@ -195,9 +196,8 @@ struct counting {
 
 static void map_address(struct in6_addr *address, uint8_t family, const uint32_t *words)
 {
-	*address = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
 	if (family == AF_INET)
-		memcpy(address->s6_addr + 12, words, 4);
+		*address = ipv4_mapped(words);
 	else
 		memcpy(address, words, sizeof(*address));
 }

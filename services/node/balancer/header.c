@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "src/base/bytes.h"
 #include "src/syntax/values.h"
 
 #define SIGNATURE "\r\n\r\n\0\r\nQUIT\n"
@@ -42,16 +43,11 @@ static size_t parse_line(const char *bytes, size_t size, struct in6_addr *addres
 	return length + 2;
 }
 
-static uint16_t number_at(const uint8_t *bytes)
-{
-	return (uint16_t)(bytes[0] << 8 | bytes[1]);
-}
-
 /* After the fixed part come both addresses, both ports, and options. */
 static size_t parse_binary(const uint8_t *bytes, size_t size, struct in6_addr *address,
 			   uint16_t *port)
 {
-	const size_t length = ADDRESSES_AT + (size_t)number_at(bytes + LENGTH_AT);
+	const size_t length = ADDRESSES_AT + (size_t)get16(bytes + LENGTH_AT);
 	const uint8_t command = bytes[COMMAND_AT], family = bytes[FAMILY_AT];
 	const size_t each = family == TCP4 ? 4 : 16;
 
@@ -63,7 +59,7 @@ static size_t parse_binary(const uint8_t *bytes, size_t size, struct in6_addr *a
 		return 0;
 	*address = mapped;
 	memcpy(address->s6_addr + 16 - each, bytes + ADDRESSES_AT, each);
-	*port = number_at(bytes + ADDRESSES_AT + 2 * each);
+	*port = get16(bytes + ADDRESSES_AT + 2 * each);
 	return length;
 }
 

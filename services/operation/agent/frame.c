@@ -5,15 +5,10 @@
 #include <string.h>
 
 #include "services/operation/agent/agent.h"
+#include "src/base/bytes.h"
 #include "src/base/crc32.h"
 
 enum { CHECK = AGENT_HEADER - 4 };
-
-static uint32_t number(const uint8_t *bytes)
-{
-	return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 |
-	       bytes[3];
-}
 
 /* Whether a request may begin here, as far as the bytes tell. */
 static bool possible(const uint8_t *bytes, size_t count)
@@ -23,21 +18,21 @@ static bool possible(const uint8_t *bytes, size_t count)
 	if (count < AGENT_HEADER)
 		return true;
 	return bytes[12] >= AGENT_RUN && bytes[12] <= AGENT_INPUT && !bytes[13] && !bytes[14] &&
-	       !bytes[15] && number(bytes + 16) <= AGENT_REQUEST_MAX;
+	       !bytes[15] && get32(bytes + 16) <= AGENT_REQUEST_MAX;
 }
 
 static bool whole(const uint8_t *bytes, size_t count)
 {
-	if (count < AGENT_HEADER || count - AGENT_HEADER < number(bytes + 16))
+	if (count < AGENT_HEADER || count - AGENT_HEADER < get32(bytes + 16))
 		return false;
 	uint32_t crc = crc32(0, bytes, CHECK);
-	return crc32(crc, bytes + AGENT_HEADER, number(bytes + 16)) == number(bytes + CHECK);
+	return crc32(crc, bytes + AGENT_HEADER, get32(bytes + 16)) == get32(bytes + CHECK);
 }
 
 /* All of it is here, and it is wrong. */
 static bool spoilt(const uint8_t *bytes, size_t count)
 {
-	return count >= AGENT_HEADER && count - AGENT_HEADER >= number(bytes + 16) &&
+	return count >= AGENT_HEADER && count - AGENT_HEADER >= get32(bytes + 16) &&
 	       !whole(bytes, count);
 }
 
@@ -52,7 +47,7 @@ int agent_find_request(const uint8_t *bytes, size_t count, size_t *skip,
 			*skip = at;
 			memcpy(header->session, bytes + at + 4, sizeof header->session);
 			header->type = bytes[at + 12];
-			header->length = number(bytes + at + 16);
+			header->length = get32(bytes + at + 16);
 			return 1;
 		}
 		if (first == count)
@@ -68,6 +63,5 @@ void agent_put_header(uint8_t bytes[AGENT_HEADER], const struct agent_header *he
 	memcpy(bytes, AGENT_MAGIC, 4);
 	memcpy(bytes + 4, header->session, sizeof header->session);
 	bytes[12] = header->type;
-	for (int i = 0; i < 4; i++)
-		bytes[16 + i] = (uint8_t)(header->length >> (24 - 8 * i));
+	put32(bytes + 16, header->length);
 }

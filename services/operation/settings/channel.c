@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "src/base/bytes.h"
+
 #define SEAL_BYTES    crypto_aead_chacha20poly1305_IETF_ABYTES
 #define LENGTH_BYTES  4u
 #define HEAD_BYTES    10u /* type, good, number */
@@ -15,23 +17,6 @@
 
 static const uint8_t magic[8] = {'S', 'V', 's', 'e', 't', 0, 0, 1};
 static const uint8_t key_context[] = "supervisor settings 1";
-
-static void put(uint8_t *at, uint64_t value, size_t bytes)
-{
-	while (bytes > 0) {
-		at[--bytes] = (uint8_t)value;
-		value >>= 8;
-	}
-}
-
-static uint64_t get(const uint8_t *at, size_t bytes)
-{
-	uint64_t value = 0;
-
-	for (size_t i = 0; i < bytes; i++)
-		value = value << 8 | at[i];
-	return value;
-}
 
 /* Room for so many bytes more; NULL: out of memory. */
 static uint8_t *reserve(struct channel_buffer *buffer, size_t bytes)
@@ -114,7 +99,7 @@ static size_t wanted(const struct channel *channel)
 		return CHANNEL_GREETING_BYTES;
 	if (channel->in.used < LENGTH_BYTES)
 		return LENGTH_BYTES;
-	return LENGTH_BYTES + (size_t)get(channel->in.data, LENGTH_BYTES);
+	return LENGTH_BYTES + get32(channel->in.data);
 }
 
 /* 1: more came, 0: not now, -1: it has ended. */
@@ -142,7 +127,7 @@ static int fill(struct channel *channel)
 static void make_nonce(uint8_t nonce[crypto_aead_chacha20poly1305_IETF_NPUBBYTES], uint64_t number)
 {
 	memset(nonce, 0, crypto_aead_chacha20poly1305_IETF_NPUBBYTES);
-	put(nonce + 4, number, 8);
+	put64(nonce + 4, number);
 }
 
 static bool unseal(struct channel *channel, uint8_t *body, size_t *bytes)
@@ -163,14 +148,14 @@ static bool unseal(struct channel *channel, uint8_t *body, size_t *bytes)
 static enum channel_event take(struct channel *channel, struct channel_message *message)
 {
 	uint8_t *body = channel->in.data + LENGTH_BYTES;
-	size_t bytes = (size_t)get(channel->in.data, LENGTH_BYTES);
+	size_t bytes = get32(channel->in.data);
 
 	channel->taken = LENGTH_BYTES + bytes;
 	if (!unseal(channel, body, &bytes) || bytes < HEAD_BYTES || body[1] > 1)
 		return CHANNEL_BROKEN;
 	*message = (struct channel_message){.type = body[0],
 					    .good = body[1],
-					    .number = (int64_t)get(body + 2, 8),
+					    .number = (int64_t)get64(body + 2),
 					    .data = body + HEAD_BYTES,
 					    .bytes = bytes - HEAD_BYTES};
 	return message->number < 0 ? CHANNEL_BROKEN : CHANNEL_MESSAGE;
@@ -197,7 +182,7 @@ enum channel_event channel_next(struct channel *channel, struct channel_message 
 			return CHANNEL_BROKEN;
 		if (channel->in.used >= needs && needs > LENGTH_BYTES)
 			return channel->trusted ? take(channel, message) : take_greeting(channel);
-		if (channel->in.used >= needs && get(channel->in.data, LENGTH_BYTES) == 0)
+		if (channel->in.used >= needs && get32(channel->in.data) == 0)
 			return CHANNEL_BROKEN;
 		if ((more = fill(channel)) <= 0)
 			return more < 0 ? CHANNEL_BROKEN : CHANNEL_NOTHING;
@@ -215,11 +200,11 @@ bool channel_send(struct channel *channel, const struct channel_message *message
 
 	if (!at)
 		return false;
-	put(at, bytes, LENGTH_BYTES);
+	put32(at, (uint32_t)bytes);
 	uint8_t *body = at + LENGTH_BYTES;
 	body[0] = message->type;
 	body[1] = message->good;
-	put(body + 2, (uint64_t)message->number, 8);
+	put64(body + 2, (uint64_t)message->number);
 	if (message->bytes > 0)
 		memcpy(body + HEAD_BYTES, message->data, message->bytes);
 	if (channel->sealed) {

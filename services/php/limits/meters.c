@@ -437,15 +437,8 @@ static bool find_layout(const struct btf *btf, struct layout *at)
 
 static bool make_map(int *map, size_t value_bytes, uint32_t entries)
 {
-	union bpf_attr create;
-
-	memset(&create, 0, sizeof(create));
-	create.map_type = BPF_MAP_TYPE_HASH;
-	create.key_size = sizeof(uint64_t);
-	create.value_size = (uint32_t)value_bytes;
-	create.max_entries = entries;
-	create.map_flags = BPF_F_NO_PREALLOC;
-	*map = bpf_call(BPF_MAP_CREATE, &create);
+	*map = bpf_map_create(BPF_MAP_TYPE_HASH, sizeof(uint64_t), value_bytes, entries,
+			      BPF_F_NO_PREALLOC);
 	if (*map < 0)
 		log_warn("create a BPF map of %u entries", entries);
 	return *map >= 0;
@@ -478,30 +471,15 @@ int meters_load(struct meters *meters, int tree, uint32_t cgroups_max)
 	return attached ? 0 : -1;
 }
 
-/* For BPF_MAP_GET_NEXT_KEY, `cgroup` may be NULL, and `value` gets the next key. */
-static int on_map(int command, int map, const uint64_t *cgroup, void *value, uint64_t flags)
-{
-	union bpf_attr request;
-
-	if (map < 0) /* the sandbox may forbid the call then */
-		return -1;
-	memset(&request, 0, sizeof(request));
-	request.map_fd = (uint32_t)map;
-	request.key = (uintptr_t)cgroup;
-	request.value = (uintptr_t)value;
-	request.flags = flags;
-	return bpf_call(command, &request);
-}
-
 void meters_limit(const struct meters *meters, uint64_t cgroup, struct meter_limits limits)
 {
 	struct meter_counts none = {0};
 
 	if (meters->counts < 0)
 		return;
-	if ((on_map(BPF_MAP_UPDATE_ELEM, meters->counts, &cgroup, &none, BPF_NOEXIST) < 0 &&
+	if ((bpf_map_call(BPF_MAP_UPDATE_ELEM, meters->counts, &cgroup, &none, BPF_NOEXIST) < 0 &&
 	     errno != EEXIST) ||
-	    on_map(BPF_MAP_UPDATE_ELEM, meters->limits, &cgroup, &limits, BPF_ANY) < 0)
+	    bpf_map_call(BPF_MAP_UPDATE_ELEM, meters->limits, &cgroup, &limits, BPF_ANY) < 0)
 		log_warn("limit the open files of cgroup %llu", (unsigned long long)cgroup);
 }
 
@@ -509,7 +487,7 @@ struct meter_counts meters_read(const struct meters *meters, uint64_t cgroup)
 {
 	struct meter_counts counts = {0};
 
-	on_map(BPF_MAP_LOOKUP_ELEM, meters->counts, &cgroup, &counts, 0);
+	bpf_map_call(BPF_MAP_LOOKUP_ELEM, meters->counts, &cgroup, &counts, 0);
 	return counts;
 }
 
@@ -517,15 +495,15 @@ void meters_keep(const struct meters *meters, const uint64_t *cgroups, size_t co
 {
 	uint64_t next = 0;
 
-	for (int end = on_map(BPF_MAP_GET_NEXT_KEY, meters->counts, NULL, &next, 0); !end;) {
+	for (int end = bpf_map_call(BPF_MAP_GET_NEXT_KEY, meters->counts, NULL, &next, 0); !end;) {
 		const uint64_t cgroup = next;
 		size_t i = 0;
-		end = on_map(BPF_MAP_GET_NEXT_KEY, meters->counts, &cgroup, &next, 0);
+		end = bpf_map_call(BPF_MAP_GET_NEXT_KEY, meters->counts, &cgroup, &next, 0);
 		while (i < count && cgroups[i] != cgroup)
 			i++;
 		if (i < count)
 			continue;
-		on_map(BPF_MAP_DELETE_ELEM, meters->limits, &cgroup, NULL, 0);
-		on_map(BPF_MAP_DELETE_ELEM, meters->counts, &cgroup, NULL, 0);
+		bpf_map_call(BPF_MAP_DELETE_ELEM, meters->limits, &cgroup, NULL, 0);
+		bpf_map_call(BPF_MAP_DELETE_ELEM, meters->counts, &cgroup, NULL, 0);
 	}
 }

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <stddef.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #include "src/kernel/bpf.h"
@@ -61,35 +60,19 @@ static int load_program(struct in_addr address, int ports, int sockets)
 	return bpf_load(BPF_PROG_TYPE_SK_LOOKUP, BPF_SK_LOOKUP, insn, count);
 }
 
-static int create_map(uint32_t type, uint32_t entries, uint32_t flags)
-{
-	union bpf_attr create;
-
-	memset(&create, 0, sizeof(create));
-	create.map_type = type;
-	create.key_size = sizeof(uint32_t);
-	create.value_size = sizeof(uint64_t);
-	create.max_entries = entries;
-	create.map_flags = flags;
-	return bpf_call(BPF_MAP_CREATE, &create);
-}
-
 static int map_of_socket(uint64_t listener)
 {
-	const int map = create_map(BPF_MAP_TYPE_SOCKMAP, 1, 0);
+	const int map =
+		bpf_map_create(BPF_MAP_TYPE_SOCKMAP, sizeof(uint32_t), sizeof(uint64_t), 1, 0);
 	const uint32_t key = 0;
-	union bpf_attr update;
 
-	memset(&update, 0, sizeof(update));
-	update.map_fd = (uint32_t)map;
-	update.key = (uintptr_t)&key;
-	update.value = (uintptr_t)&listener;
-	return map < 0 || bpf_call(BPF_MAP_UPDATE_ELEM, &update) < 0 ? -1 : map;
+	return bpf_map_call(BPF_MAP_UPDATE_ELEM, map, &key, &listener, BPF_ANY) < 0 ? -1 : map;
 }
 
 struct steer_port *steer_open(struct in_addr address, int listener)
 {
-	const int ports = create_map(BPF_MAP_TYPE_ARRAY, STEER_PORTS, BPF_F_MMAPABLE);
+	const int ports = bpf_map_create(BPF_MAP_TYPE_ARRAY, sizeof(uint32_t), sizeof(uint64_t),
+					 STEER_PORTS, BPF_F_MMAPABLE);
 	const int sockets = ports < 0 ? -1 : map_of_socket((uint64_t)listener);
 	const int program = sockets < 0 ? -1 : load_program(address, ports, sockets);
 	const int network = program < 0 ? -1 : open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);

@@ -28,6 +28,7 @@
 #include "services/node/balancer/header.h"
 #include "services/sites/ssh/connections.h"
 #include "services/sites/ssh/feature.h"
+#include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
@@ -56,8 +57,7 @@ static int accept_from(int socket, struct connection *from)
 	if (in6.sin6_family != AF_INET)
 		return fd;
 	/* The port is at the same place, and behind it the address. */
-	from->source = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-	memcpy(from->source.s6_addr + 12, &in6.sin6_flowinfo, sizeof(struct in_addr));
+	from->source = ipv4_mapped(&in6.sin6_flowinfo);
 	return fd;
 }
 

@@ -2,24 +2,15 @@
 
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 #define TEXT_AT 9 /* behind length, type and id */
 #define FAILURE 4
-
-static uint32_t number_at(const uint8_t *at)
-{
-	return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
-}
-
-static void put_number(uint8_t *at, uint32_t number)
-{
-	for (int i = 0; i < 4; i++)
-		at[i] = (uint8_t)(number >> (24 - 8 * i));
-}
 
 /* A string as SFTP has it: its length, and no NUL. Where it ends. */
 static uint8_t *put_string(uint8_t *at, const char *text, size_t length)
 {
-	put_number(at, (uint32_t)length);
+	put32(at, (uint32_t)length);
 	memcpy(at + 4, text, length);
 	return at + 4 + length;
 }
@@ -28,7 +19,7 @@ size_t sftp_length(const uint8_t *bytes, size_t there)
 {
 	if (there < 4)
 		return 0;
-	const uint32_t length = number_at(bytes);
+	const uint32_t length = get32(bytes);
 	if (length < 1 || length > SFTP_MESSAGE_BYTES - 4)
 		return SFTP_MESSAGE_BYTES + 1;
 	return there < length + 4 ? 0 : length + 4;
@@ -39,18 +30,18 @@ bool sftp_read(const uint8_t *bytes, size_t length, struct sftp_message *message
 	if (length < TEXT_AT + 4)
 		return false;
 	message->type = bytes[4];
-	message->id = number_at(bytes + 5);
+	message->id = get32(bytes + 5);
 	message->text[0] = '\0';
 	message->length = message->number = 0;
 	if (message->type == SFTP_STATUS) {
-		message->number = number_at(bytes + TEXT_AT);
+		message->number = get32(bytes + TEXT_AT);
 		return true;
 	}
 	static const uint8_t known[] = {SFTP_OPEN,   SFTP_CLOSE, SFTP_WRITE, SFTP_LSTAT,
 					SFTP_REMOVE, SFTP_STAT,	 SFTP_HANDLE};
 	if (!memchr(known, message->type, sizeof(known)))
 		return false;
-	const uint32_t text = number_at(bytes + TEXT_AT);
+	const uint32_t text = get32(bytes + TEXT_AT);
 	if (text >= sizeof(message->text) || text > length - TEXT_AT - 4)
 		return false;
 	memcpy(message->text, bytes + TEXT_AT + 4, text);
@@ -60,13 +51,13 @@ bool sftp_read(const uint8_t *bytes, size_t length, struct sftp_message *message
 		return true;
 	if (length - TEXT_AT - 4 - text < 4)
 		return false;
-	message->number = number_at(bytes + TEXT_AT + 4 + text);
+	message->number = get32(bytes + TEXT_AT + 4 + text);
 	return true;
 }
 
 size_t sftp_replace(uint8_t *bytes, size_t length, const char *path, uint32_t flags)
 {
-	const size_t before = number_at(bytes + TEXT_AT), now = strlen(path);
+	const size_t before = get32(bytes + TEXT_AT), now = strlen(path);
 	const size_t rest = length - TEXT_AT - 4 - before;
 
 	if (TEXT_AT + 4 + now + rest > SFTP_MESSAGE_BYTES)
@@ -74,17 +65,17 @@ size_t sftp_replace(uint8_t *bytes, size_t length, const char *path, uint32_t fl
 	memmove(bytes + TEXT_AT + 4 + now, bytes + TEXT_AT + 4 + before, rest);
 	uint8_t *behind = put_string(bytes + TEXT_AT, path, now);
 	if (bytes[4] == SFTP_OPEN)
-		put_number(behind, flags);
-	put_number(bytes, (uint32_t)(TEXT_AT + now + rest));
+		put32(behind, flags);
+	put32(bytes, (uint32_t)(TEXT_AT + now + rest));
 	return TEXT_AT + 4 + now + rest;
 }
 
 size_t sftp_write_failure(uint8_t *bytes, uint32_t id, const char *why)
 {
 	bytes[4] = SFTP_STATUS;
-	put_number(bytes + 5, id);
-	put_number(bytes + TEXT_AT, FAILURE);
+	put32(bytes + 5, id);
+	put32(bytes + TEXT_AT, FAILURE);
 	const uint8_t *end = put_string(put_string(bytes + TEXT_AT + 4, why, strlen(why)), "", 0);
-	put_number(bytes, (uint32_t)(end - bytes - 4));
+	put32(bytes, (uint32_t)(end - bytes - 4));
 	return (size_t)(end - bytes);
 }

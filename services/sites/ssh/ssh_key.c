@@ -4,6 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 #define KEY_TEXT_BYTES 1600 /* in base64: RSA with 8192 bits */
 #define RSA_BITS_MIN   2048
 
@@ -27,8 +29,7 @@ static bool next_string(const uint8_t **at, const uint8_t *end, const uint8_t **
 {
 	if (end - *at < 4)
 		return false;
-	*length =
-		(size_t)(*at)[0] << 24 | (size_t)(*at)[1] << 16 | (size_t)(*at)[2] << 8 | (*at)[3];
+	*length = get32(*at);
 	*text = *at + 4;
 	if (*length > (size_t)(end - *text))
 		return false;

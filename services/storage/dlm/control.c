@@ -2,20 +2,17 @@
 
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 uint64_t control_boot_number(const uint8_t boot[WIRE_BOOT_BYTES])
 {
-	uint64_t number = 0;
-
-	for (size_t i = 0; i < sizeof(number); i++)
-		number = number << 8 | boot[i];
-	return number;
+	return get64(boot);
 }
 
 void control_boot_bytes(uint64_t number, uint8_t boot[WIRE_BOOT_BYTES])
 {
 	memset(boot, 0, WIRE_BOOT_BYTES);
-	for (size_t i = 0; i < sizeof(number); i++)
-		boot[i] = (uint8_t)(number >> (56 - 8 * i));
+	put64(boot, number);
 }
 
 static struct control_action *act(struct control_actions *actions, enum control_do what,

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "services/storage/dlm/wire.h"
+#include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/kernel/kernel_file.h"
@@ -212,9 +213,7 @@ int kernel_forget(const char *lockspace, uint16_t id)
 /* The same number on every node, never 0 (FNV-1a of the name). */
 static uint32_t lockspace_id(const char *name)
 {
-	uint32_t hash = 2166136261u;
-	for (; *name; name++)
-		hash = (hash ^ (uint8_t)*name) * 16777619u;
+	const uint32_t hash = fnv32(name, strlen(name));
 	return hash ? hash : 1;
 }
 

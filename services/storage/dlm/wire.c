@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "src/base/bytes.h"
+
 #define MAGIC	UINT64_C(0x53444c4d) /* "SDLM" */
 #define VERSION 1
 #define WANT	1u
@@ -29,20 +31,6 @@ enum {
 _Static_assert(AT_MAC + WIRE_MAC_BYTES == WIRE_BYTES, "layout");
 _Static_assert(AT_LOCKSPACE + WIRE_LOCKSPACE_BYTES == AT_ZERO_2, "layout");
 
-static void put(uint8_t *at, uint64_t value, int bytes)
-{
-	for (int i = bytes - 1; i >= 0; i--, value >>= 8)
-		at[i] = (uint8_t)value;
-}
-
-static uint64_t get(const uint8_t *at, int bytes)
-{
-	uint64_t value = 0;
-	for (int i = 0; i < bytes; i++)
-		value = value << 8 | at[i];
-	return value;
-}
-
 bool wire_lockspace_is_valid(const char *name)
 {
 	size_t i = 0;
@@ -60,17 +48,17 @@ bool wire_lockspace_is_valid(const char *name)
 void wire_encode(uint8_t bytes[WIRE_BYTES], const struct wire_message *message)
 {
 	memset(bytes, 0, WIRE_BYTES);
-	put(bytes + AT_MAGIC, MAGIC, 4);
+	put32(bytes + AT_MAGIC, MAGIC);
 	bytes[AT_VERSION] = VERSION;
 	bytes[AT_KIND] = message->kind;
-	put(bytes + AT_FROM, message->from, 2);
+	put16(bytes + AT_FROM, message->from);
 	memcpy(bytes + AT_BOOT, message->boot, WIRE_BOOT_BYTES);
 	memcpy(bytes + AT_NONCE, message->nonce, WIRE_NONCE_BYTES);
 	memcpy(bytes + AT_ECHO, message->echo, WIRE_NONCE_BYTES);
-	put(bytes + AT_SEQUENCE, message->sequence, 8);
+	put64(bytes + AT_SEQUENCE, message->sequence);
 	if (message->kind != WIRE_VIEW)
 		return;
-	put(bytes + AT_NUMBER, message->view.number, 8);
+	put64(bytes + AT_NUMBER, message->view.number);
 	bytes[AT_PHASE] = message->view.phase;
 	bytes[AT_BASE] = message->view.base;
 	bytes[AT_MEMBERS] = message->view.members;
@@ -89,7 +77,7 @@ static bool all_zero(const uint8_t *bytes, size_t count)
 
 static bool decode_view(struct wire_message *message, const uint8_t *bytes)
 {
-	message->view.number = get(bytes + AT_NUMBER, 8);
+	message->view.number = get64(bytes + AT_NUMBER);
 	message->view.phase = bytes[AT_PHASE];
 	message->view.base = bytes[AT_BASE];
 	message->view.members = bytes[AT_MEMBERS];
@@ -109,15 +97,15 @@ static bool decode_view(struct wire_message *message, const uint8_t *bytes)
 bool wire_decode(struct wire_message *message, const uint8_t bytes[WIRE_BYTES])
 {
 	*message = (struct wire_message){.kind = bytes[AT_KIND]};
-	if (get(bytes + AT_MAGIC, 4) != MAGIC || bytes[AT_VERSION] != VERSION ||
+	if (get32(bytes + AT_MAGIC) != MAGIC || bytes[AT_VERSION] != VERSION ||
 	    !all_zero(bytes + AT_ZERO, AT_LOCKSPACE - AT_ZERO) ||
 	    !all_zero(bytes + AT_ZERO_2, AT_MAC - AT_ZERO_2))
 		return false;
-	message->from = (uint16_t)get(bytes + AT_FROM, 2);
+	message->from = get16(bytes + AT_FROM);
 	memcpy(message->boot, bytes + AT_BOOT, WIRE_BOOT_BYTES);
 	memcpy(message->nonce, bytes + AT_NONCE, WIRE_NONCE_BYTES);
 	memcpy(message->echo, bytes + AT_ECHO, WIRE_NONCE_BYTES);
-	message->sequence = get(bytes + AT_SEQUENCE, 8);
+	message->sequence = get64(bytes + AT_SEQUENCE);
 	if (message->kind == WIRE_VIEW)
 		return decode_view(message, bytes);
 	return (message->kind == WIRE_HELLO || message->kind == WIRE_CONFIRM) &&

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "services/node/network/feature.h"
+#include "src/base/bytes.h"
 #include "src/base/crc32.h"
 #include "src/base/subprocess.h"
 
@@ -24,19 +25,6 @@
 #define HEADER_BYTES   12
 #define QUESTION_BYTES 4  /* behind the name */
 #define RECORD_BYTES   10 /* between the name and the data */
-
-static struct in6_addr mapped(const void *ipv4)
-{
-	struct in6_addr address = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
-
-	memcpy(address.s6_addr + MAPPED_BYTES, ipv4, sizeof(struct in_addr));
-	return address;
-}
-
-static unsigned number_at(const uint8_t *bytes)
-{
-	return (unsigned)bytes[0] << 8 | bytes[1];
-}
 
 /* Moves behind a name and `bytes` more. False: the response ends before. */
 static bool skip(const uint8_t **at, const uint8_t *end, int bytes)
@@ -55,18 +43,18 @@ bool reach_parse(const uint8_t *response, size_t size, struct reach_addresses *f
 		return false;
 	const uint8_t *at = response + HEADER_BYTES, *end = response + size;
 	const unsigned code = response[3] & 0xf;
-	for (unsigned questions = number_at(response + 4); questions > 0; questions--)
+	for (unsigned questions = get16(response + 4); questions > 0; questions--)
 		if (!skip(&at, end, QUESTION_BYTES))
 			return false;
-	for (unsigned answers = number_at(response + 6); answers > 0; answers--) {
+	for (unsigned answers = get16(response + 6); answers > 0; answers--) {
 		if (!skip(&at, end, RECORD_BYTES))
 			return false;
-		const unsigned type = number_at(at - RECORD_BYTES), length = number_at(at - 2);
+		const unsigned type = get16(at - RECORD_BYTES), length = get16(at - 2);
 		const bool has_room = found->count < REACH_ADDRESSES_MAX;
 		if (length > (size_t)(end - at))
 			return false;
 		if (has_room && type == ns_t_a && length == sizeof(struct in_addr))
-			found->address[found->count++] = mapped(at);
+			found->address[found->count++] = ipv4_mapped(at);
 		else if (has_room && type == ns_t_aaaa && length == sizeof(struct in6_addr))
 			memcpy(&found->address[found->count++], at, length);
 		at += length;
@@ -99,7 +87,7 @@ static bool is_within(const struct in6_addr *address, const struct in6_addr *net
 
 static bool is_within_ipv4(const struct in6_addr *address, const void *network, unsigned bits)
 {
-	const struct in6_addr ipv6 = mapped(network);
+	const struct in6_addr ipv6 = ipv4_mapped(network);
 
 	return is_within(address, &ipv6, MAPPED_BYTES * 8 + bits);
 }
@@ -291,11 +279,11 @@ static size_t find_servers(const char *zone, char server[SERVERS_MAX][NS_MAXDNAM
 	const uint8_t *at = response + HEADER_BYTES, *end = response + size;
 	if (!skip(&at, end, QUESTION_BYTES))
 		return 0;
-	for (unsigned answers = number_at(response + 6);
+	for (unsigned answers = get16(response + 6);
 	     answers > 0 && count < SERVERS_MAX && skip(&at, end, RECORD_BYTES) &&
-	     number_at(at - 2) <= (size_t)(end - at);
-	     answers--, at += number_at(at - 2))
-		if (number_at(at - RECORD_BYTES) == ns_t_ns)
+	     get16(at - 2) <= (size_t)(end - at);
+	     answers--, at += get16(at - 2))
+		if (get16(at - RECORD_BYTES) == ns_t_ns)
 			count += dn_expand(response, end, at, server[count], NS_MAXDNAME) > 0;
 	return count;
 }
@@ -320,7 +308,7 @@ static bool ask_server(const struct in6_addr *server, const char *name, int type
 	    send(fd, query, (size_t)length, 0) == length)
 		size = recv(fd, response, sizeof(response), 0);
 	close(fd);
-	return size >= HEADER_BYTES && number_at(response) == number_at(query) &&
+	return size >= HEADER_BYTES && get16(response) == get16(query) &&
 	       reach_parse(response, (size_t)size, found);
 }
 
