@@ -78,7 +78,7 @@ int tree_walk_entries(int fd, int depth, void *owner, tree_each_entry *each)
 	int own = tree_open(fd, "."); /* with a place in it of its own */
 	DIR *dir = own < 0 ? NULL : fdopendir(own);
 	if (!dir)
-		return own < 0 ? -1 : fd_close(own, -1);
+		return fd_close(own, -1);
 	int result = 0;
 	while (result == 0) {
 		errno = 0;

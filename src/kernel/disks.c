@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 
@@ -47,41 +48,30 @@ static bool has_serial(const char *directory, const char *disk, const char *seri
 
 int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_BYTES])
 {
-	DIR *dir = opendir(directory);
-	struct dirent *entry;
-	int result = -1;
-
-	if (!dir)
-		return -1;
-	while (result < 0 && (entry = readdir(dir)))
-		if (entry->d_name[0] != '.' && strlen(entry->d_name) < DISKS_NAME_BYTES &&
-		    has_serial(directory, entry->d_name, serial)) {
-			strcpy(name, entry->d_name);
-			result = 0;
+	FOR_EACH_ENTRY (entry, opendir(directory))
+		if (strlen(entry.name) < DISKS_NAME_BYTES &&
+		    has_serial(directory, entry.name, serial)) {
+			strcpy(name, entry.name);
+			return 0;
 		}
-	closedir(dir);
-	return result;
+	return -1;
 }
 
 /* Two partitions of that name are none: either could be the wrong one. */
 static int find_partition(const char *label, char name[DISKS_NAME_BYTES])
 {
 	char path[PATH_MAX], wanted[128], facts[512];
-	DIR *dir = opendir("/sys/class/block");
 	int found = 0;
 
-	if (!dir)
-		return -1;
 	snprintf(wanted, sizeof(wanted), "\nPARTNAME=%s\n", label);
-	for (const struct dirent *entry; (entry = readdir(dir));) {
-		snprintf(path, sizeof(path), "/sys/class/block/%s/uevent", entry->d_name);
+	FOR_EACH_ENTRY (entry, opendir("/sys/class/block")) {
+		snprintf(path, sizeof(path), "/sys/class/block/%s/uevent", entry.name);
 		small_file_read(AT_FDCWD, path, facts, sizeof(facts));
-		if (strstr(facts, wanted) && strlen(entry->d_name) < DISKS_NAME_BYTES) {
-			strcpy(name, entry->d_name);
+		if (strstr(facts, wanted) && strlen(entry.name) < DISKS_NAME_BYTES) {
+			strcpy(name, entry.name);
 			found++;
 		}
 	}
-	closedir(dir);
 	if (found > 1)
 		log_warnx("found %d partitions called %s, expected one", found, label);
 	return found == 1 ? 0 : -1;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/kernel/modules.h"
@@ -91,18 +92,14 @@ static int mount_packed(const char *path, unsigned number, const char *where)
 static void mount_parts(void)
 {
 	char path[PATH_MAX], where[PATH_MAX];
-	DIR *parts = opendir(IMAGE_PART_FILES);
 	unsigned number = 1;
 
-	if (!parts)
-		return;
-	for (const struct dirent *part = NULL; (part = readdir(parts));) {
-		snprintf(path, sizeof(path), IMAGE_PART_FILES "/%s", part->d_name);
-		snprintf(where, sizeof(where), IMAGE_PARTS "/%s", part->d_name);
-		if (part->d_name[0] != '.' && mount_packed(path, number++, where) == 0)
+	FOR_EACH_ENTRY (part, opendir(IMAGE_PART_FILES)) {
+		snprintf(path, sizeof(path), IMAGE_PART_FILES "/%s", part.name);
+		snprintf(where, sizeof(where), IMAGE_PARTS "/%s", part.name);
+		if (part.name[0] != '.' && mount_packed(path, number++, where) == 0)
 			unlink(path);
 	}
-	closedir(parts);
 }
 
 void image_open(void)

@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 
 #define DEVICES	    "/dev/input"
@@ -68,18 +69,14 @@ static bool open_device(const char *name, struct watch *watch)
 
 void power_button_open(struct loop *loop, void (*pressed)(void *owner), void *owner)
 {
-	DIR *devices = opendir(DEVICES);
 	int used = 0;
 
-	if (!devices)
-		return;
 	on_press = pressed;
 	watching = loop;
-	for (struct dirent *entry; used < BUTTONS_MAX && (entry = readdir(devices));) {
-		if (strncmp(entry->d_name, "event", 5) != 0)
+	FOR_EACH_ENTRY (entry, opendir(DEVICES)) {
+		if (used == BUTTONS_MAX || strncmp(entry.name, "event", 5) != 0)
 			continue;
 		button[used] = (struct watch){.fd = -1, .ready = button_ready, .owner = owner};
-		used += open_device(entry->d_name, &button[used]);
+		used += open_device(entry.name, &button[used]);
 	}
-	closedir(devices);
 }

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/small_file.h"
 #include "src/kernel/bpf.h"
 #include "src/kernel/bpf_insn.h"
@@ -279,15 +280,12 @@ static int load_refusals(int counts_fd, int ring_fd, const struct stat *own)
 bool denied_sees_refusals(void)
 {
 	FILE *sockets = fopen("/proc/net/netlink", "re");
-	char line[256];
 	int protocol;
-	bool audit = sockets == NULL;
 
-	while (sockets && !audit && fgets(line, sizeof(line), sockets))
-		audit = sscanf(line, "%*s %d", &protocol) == 1 && protocol == NETLINK_AUDIT;
-	if (sockets)
-		fclose(sockets);
-	return !audit;
+	FOR_EACH_LINE (line, sockets)
+		if (sscanf(line.text, "%*s %d", &protocol) == 1 && protocol == NETLINK_AUDIT)
+			return false;
+	return sockets != NULL;
 }
 
 /* perf_event_open(2), "dynamic PMU": the number of kprobes' type is in a file. */

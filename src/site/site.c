@@ -4,9 +4,9 @@
 #include <string.h>
 #include <dirent.h>
 #include <fcntl.h>
-#include <unistd.h>
 
 #include "src/base/bytes.h"
+#include "src/base/each.h"
 #include "src/syntax/host.h"
 #include "src/syntax/values.h"
 
@@ -107,12 +107,9 @@ bool site_has_own_user(const struct cluster *cluster, const struct cluster_share
 int sites_listed(const struct cluster *cluster, int at, const char *path, const char *ending,
 		 ino_t inode[CLUSTER_SHARES_MAX])
 {
-	const int fd = openat(at, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *directory = fd < 0 ? NULL : fdopendir(fd);
+	DIR *directory = directory_of(openat(at, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
 	memset(inode, 0, cluster->share_count * sizeof(*inode));
-	if (!directory && fd >= 0)
-		close(fd);
 	if (!directory)
 		return -1;
 	for (const struct dirent *entry = NULL; (entry = readdir(directory));) {

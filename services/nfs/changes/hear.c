@@ -21,6 +21,7 @@
 #include "services/nfs/nfsd/members.h"
 #include "services/web/lighttpd/feature.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
@@ -98,19 +99,15 @@ static bool is_wrongly_missing(const char *path)
 {
 	const char *slash = strrchr(path, '/');
 	char parent[PIPE_BUF], stamp[CHANGES_STAMP_BYTES];
-	const struct dirent *entry = NULL;
 
 	if (!slash)
 		return false;
 	snprintf(parent, sizeof(parent), "%.*s", (int)(slash - path), path);
 	ask_server(parent); /* usually the file was just deleted */
-	DIR *listing = opendir(parent);
-	if (!listing)
-		return false;
-	while ((entry = readdir(listing)) && strcmp(entry->d_name, slash + 1) != 0)
-		;
-	closedir(listing);
-	return entry && changes_stamp(AT_FDCWD, path, stamp) < 0 && errno == ENOENT;
+	FOR_EACH_ENTRY (entry, opendir(parent))
+		if (strcmp(entry.name, slash + 1) == 0)
+			return changes_stamp(AT_FDCWD, path, stamp) < 0 && errno == ENOENT;
+	return false;
 }
 
 /*

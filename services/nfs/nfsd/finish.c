@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "services/nfs/nfsd/netns.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/kernel/ingress_filter.h"
@@ -51,18 +52,14 @@ bool finish_untaken(const char *line, uint16_t port)
 /* No connection to `port` is so. */
 static bool none(bool (*is_so)(const char *line, uint16_t port), uint16_t port)
 {
-	char line[256];
-	bool found = false;
 	FILE *table = fopen("/proc/self/net/tcp", "re");
 
-	if (table == NULL) {
+	if (table == NULL)
 		log_warn("look at the connections");
-		return true;
-	}
-	while (!found && fgets(line, sizeof(line), table) != NULL)
-		found = is_so(line, port);
-	fclose(table);
-	return !found;
+	FOR_EACH_LINE (line, table)
+		if (is_so(line.text, port))
+			return false;
+	return true;
 }
 
 static bool wait_for_none(bool (*is_so)(const char *line, uint16_t port), uint16_t port,

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/each.h"
 #include "src/clusterfile/ports.h"
 
 #define TCP_STATE_ESTABLISHED 1 /* include/net/tcp_states.h */
@@ -50,20 +51,14 @@ enum grace_verdict grace_judge(const struct grace *grace, const struct records *
 
 bool grace_connected(const struct cluster_node *node)
 {
-	char line[256];
-	bool found = false;
-
 	FILE *table = fopen("/proc/self/net/tcp", "re");
-	if (table == NULL)
-		return true;
-	while (fgets(line, sizeof(line), table) != NULL) {
-		unsigned port, remote, state;
-		/* Addresses as the machine stores them. */
-		if (sscanf(line, " %*u: %*8X:%4X %8X:%*4X %2X", &port, &remote, &state) == 3 &&
+	unsigned port, remote, state;
+
+	/* Addresses as the machine stores them. */
+	FOR_EACH_LINE (line, table)
+		if (sscanf(line.text, " %*u: %*8X:%4X %8X:%*4X %2X", &port, &remote, &state) == 3 &&
 		    port == NFS_PORT && remote == node->address.address.s_addr &&
 		    state == TCP_STATE_ESTABLISHED)
-			found = true;
-	}
-	fclose(table);
-	return found;
+			return true;
+	return table == NULL;
 }

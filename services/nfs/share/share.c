@@ -38,6 +38,7 @@
 #include "services/nfs/share/silence.h"
 #include "services/nfs/share/stuck.h"
 #include "services/nfs/share/watcher.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
@@ -80,35 +81,24 @@ static bool may_pass(int error)
 /* Does the kernel have a client cache ready? A line of its table in state A (active) says so. */
 static bool cache_is_active(void)
 {
-	char line[256];
-	bool active = false;
+	char state = '-';
 
-	FILE *table = fopen("/proc/fs/fscache/caches", "re");
-	if (table == NULL)
-		return false;
 	/* CACHE REF VOLS OBJS ACCES S NAME */
-	while (fgets(line, sizeof(line), table) != NULL) {
-		char state = '-';
-		if (sscanf(line, "%*s %*s %*s %*s %*s %c", &state) == 1 && state == 'A')
-			active = true;
-	}
-	fclose(table);
-	return active;
+	FOR_EACH_LINE (line, fopen("/proc/fs/fscache/caches", "re"))
+		if (sscanf(line.text, "%*s %*s %*s %*s %*s %c", &state) == 1 && state == 'A')
+			return true;
+	return false;
 }
 
 static bool is_mounted(const char *directory)
 {
-	char line[1024], where[PATH_BYTES];
-	bool found = false;
+	char where[PATH_BYTES];
 
-	FILE *table = fopen("/proc/self/mounts", "re");
-	if (table == NULL)
-		return false;
-	while (fgets(line, sizeof(line), table) != NULL)
-		if (sscanf(line, "%*s %319s nfs4 ", where) == 1 && strcmp(where, directory) == 0)
-			found = true;
-	fclose(table);
-	return found;
+	FOR_EACH_LINE (line, fopen("/proc/self/mounts", "re"))
+		if (sscanf(line.text, "%*s %319s nfs4 ", where) == 1 &&
+		    strcmp(where, directory) == 0)
+			return true;
+	return false;
 }
 
 /* For mount(2), or without a source for umount2(2). */

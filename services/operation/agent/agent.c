@@ -26,9 +26,12 @@
 
 #include "services/operation/agent/agent.h"
 #include "services/operation/agent/feature.h"
+#include "src/base/affix.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/worker/worker.h"
 #include "services/operation/operator/record.h"
@@ -519,29 +522,17 @@ static int serve(const char *path)
 /* Device nodes of the ports that are ours. */
 static size_t find_ports(char paths[AGENT_PORTS_MAX][PORT_CLASS_PATH_MAX])
 {
-	static const char class[] = "/sys/class/virtio-ports";
 	size_t count = 0;
-	DIR *dir = opendir(class);
-	if (!dir)
-		return 0;
-	for (struct dirent *entry; count < AGENT_PORTS_MAX && (entry = readdir(dir));) {
-		char path[sizeof class + NAME_MAX + 8], name[64] = "";
-		if (entry->d_name[0] == '.' || strlen(entry->d_name) > 32)
-			continue;
-		snprintf(path, sizeof path, "%s/%s/name", class, entry->d_name);
-		FILE *file = fopen(path, "re");
-		if (!file)
-			continue;
-		if (!fgets(name, sizeof name, file))
-			name[0] = '\0';
-		fclose(file);
-		name[strcspn(name, "\n")] = '\0';
-		size_t stem = strlen(AGENT_PORT_NAME);
-		if (strncmp(name, AGENT_PORT_NAME, stem) == 0 &&
-		    (name[stem] == '\0' || name[stem] == '.'))
-			snprintf(paths[count++], PORT_CLASS_PATH_MAX, "/dev/%.32s", entry->d_name);
+
+	FOR_EACH_ENTRY (entry, opendir("/sys/class/virtio-ports")) {
+		char path[NAME_MAX + 8], name[64];
+		snprintf(path, sizeof path, "%s/name", entry.name);
+		small_file_read(entry.directory, path, name, sizeof name);
+		if (count < AGENT_PORTS_MAX && strlen(entry.name) <= 32 &&
+		    starts_with(name, AGENT_PORT_NAME) &&
+		    strchr(".\n", name[strlen(AGENT_PORT_NAME)]))
+			snprintf(paths[count++], PORT_CLASS_PATH_MAX, "/dev/%.32s", entry.name);
 	}
-	closedir(dir);
 	return count;
 }
 

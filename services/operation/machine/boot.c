@@ -16,6 +16,7 @@
 #include "services/operation/machine/seed.h"
 #include "services/operation/machine/slots.h"
 #include "services/operation/machine/stored.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/unpack.h"
@@ -44,12 +45,9 @@ static void choose_console(void)
 static void load_drivers_of(const char *bus, FILE *aliases)
 {
 	char path[PATH_MAX], alias[128], pattern[128], module[MODULE_NAME_BYTES];
-	DIR *devices = opendir(bus);
 
-	if (!devices)
-		return;
-	for (const struct dirent *device = NULL; (device = readdir(devices));) {
-		snprintf(path, sizeof(path), "%s/%s/modalias", bus, device->d_name);
+	FOR_EACH_ENTRY (device, opendir(bus)) {
+		snprintf(path, sizeof(path), "%s/%s/modalias", bus, device.name);
 		if (small_file_read(AT_FDCWD, path, alias, sizeof(alias)) <= 0)
 			continue;
 		alias[strcspn(alias, "\n")] = '\0';
@@ -57,7 +55,6 @@ static void load_drivers_of(const char *bus, FILE *aliases)
 			if (fnmatch(pattern, alias, 0) == 0)
 				modules_load(module);
 	}
-	closedir(devices);
 }
 
 static void load_drivers(void)

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 
@@ -71,14 +72,10 @@ static bool describe(const char *name, struct disk *disk)
 
 size_t disk_list(struct disk disks[DISKS_MAX])
 {
-	DIR *folder = opendir("/sys/block");
 	size_t count = 0;
 
-	if (!folder)
-		return 0;
-	for (const struct dirent *entry = NULL; count < DISKS_MAX && (entry = readdir(folder));)
-		count += describe(entry->d_name, &disks[count]);
-	closedir(folder);
+	FOR_EACH_ENTRY (entry, opendir("/sys/block"))
+		count += count < DISKS_MAX && describe(entry.name, &disks[count]);
 	return count;
 }
 

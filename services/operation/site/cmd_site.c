@@ -19,6 +19,7 @@
 #include "services/sites/database/limits/folder_sizes.h"
 #include "services/web/lighttpd/feature.h"
 #include "services/web/lighttpd/site.h"
+#include "src/base/each.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/cli/answer.h"
@@ -257,15 +258,11 @@ static const char *remove_site(struct arena *arena, const struct client_options 
 /* The short names of removed sites that still have their data. */
 static void print_removed(const struct cluster *cluster, bool *first)
 {
-	DIR *data = opendir(DATA);
-
 	json_open(first, "removed", '[');
-	for (const struct dirent *entry = NULL; data && (entry = readdir(data));)
-		if (is_name(entry->d_name) && !cluster_find_share(cluster, entry->d_name))
-			json_string(first, NULL, entry->d_name);
+	FOR_EACH_ENTRY (entry, opendir(DATA))
+		if (is_name(entry.name) && !cluster_find_share(cluster, entry.name))
+			json_string(first, NULL, entry.name);
 	json_close(first, ']');
-	if (data)
-		closedir(data);
 }
 
 static void print_json(const struct cluster *cluster)

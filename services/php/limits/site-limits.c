@@ -29,9 +29,11 @@
 #include "services/php/limits/usage.h"
 #include "services/php/php-cgi/feature.h"
 #include "services/php/php-cgi/workers.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 #include "src/process/cgroup.h"
 #include "src/worker/alarms.h"
 #include "src/worker/worker.h"
@@ -127,26 +129,21 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),
 	};
-	DIR *services = fdopendir(openat(slice, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
-	if (!services)
-		return sample; /* the site was removed just now */
-	for (const struct dirent *entry; (entry = readdir(services));) {
-		if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
+	FOR_EACH_ENTRY (entry, directory_of(tree_open(slice, "."))) {
+		if (entry.type != DT_DIR)
 			continue;
-		const int service =
-			openat(slice, entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		const int service = openat(slice, entry.name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		if (service < 0)
 			continue; /* it is being restarted */
 		read_service(service, &sample);
 		const uint64_t bytes = read_number(service, "memory.current", "");
 		if (bytes > largest->bytes) {
 			largest->bytes = bytes;
-			snprintf(largest->name, sizeof(largest->name), "%s", entry->d_name);
+			snprintf(largest->name, sizeof(largest->name), "%s", entry.name);
 		}
 		close(service);
 	}
-	closedir(services);
 	return sample;
 }
 

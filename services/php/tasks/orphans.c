@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 
 void orphans_adopt(void)
@@ -16,18 +17,14 @@ void orphans_adopt(void)
 /* False: none was killed. A child's number stays its own until it is waited for. */
 static bool kill_children(void)
 {
-	DIR *processes = opendir("/proc");
 	bool any = false;
 
-	if (!processes)
-		return false;
-	for (const struct dirent *entry = NULL; (entry = readdir(processes));) {
-		const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+	FOR_EACH_ENTRY (entry, opendir("/proc")) {
+		const pid_t pid = (pid_t)strtol(entry.name, NULL, 10);
 		if (pid > 0 &&
 		    waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT) == 0)
 			any |= kill(pid, SIGKILL) == 0;
 	}
-	closedir(processes);
 	return any;
 }
 

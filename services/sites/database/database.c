@@ -48,6 +48,7 @@
 #include "services/sites/database/server/tend.h"
 #include "services/sites/database/server/upgrade.h"
 #include "src/base/buffer.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
@@ -78,16 +79,13 @@ static void read_tables(const char *directory)
 	char path[PATH_MAX], bytes[READ_BYTES];
 
 	snprintf(path, sizeof(path), "%s/files/mysql", directory);
-	DIR *dir = opendir(path);
-	for (struct dirent *entry; dir && (entry = readdir(dir));) {
-		int fd = openat(dirfd(dir), entry->d_name, O_RDONLY | O_CLOEXEC);
+	FOR_EACH_ENTRY (entry, opendir(path)) {
+		int fd = openat(entry.directory, entry.name, O_RDONLY | O_CLOEXEC);
 		while (fd >= 0 && read(fd, bytes, sizeof(bytes)) > 0)
 			;
 		if (fd >= 0)
 			close(fd);
 	}
-	if (dir)
-		closedir(dir);
 }
 
 static int place(const char *directory, const char *user)

@@ -10,6 +10,7 @@
 
 #include "services/sites/mail/count.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/tree.h"
 #include "src/site/quarantine.h"
 #include "src/site/served.h"
@@ -61,13 +62,10 @@ bool folder_parse_name(const char *name, struct queue_entry *entry)
 long folder_walk(int folder, void (*visit)(void *owner, const struct queue_entry *entry),
 		 void *owner)
 {
-	const int own = served_open(folder, ".", O_DIRECTORY);
-	DIR *directory = own < 0 ? NULL : fdopendir(own);
+	DIR *directory = directory_of(served_open(folder, ".", O_DIRECTORY));
 	struct queue_entry entry;
 	long files = 0;
 
-	if (!directory && own >= 0)
-		close(own);
 	if (!directory)
 		return -1;
 	for (const struct dirent *file; (file = readdir(directory)) && ++files <= QUEUE_FILES_MAX;)

@@ -10,6 +10,7 @@
 
 #include "services/sites/share-files/seed.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/site/serving.h"
@@ -92,20 +93,14 @@ bool complete_is_given(int root_fd, const char *node)
 {
 	char path[sizeof(FILLING "/") + NAME_BYTES + COMPLETE_NAME_BYTES],
 		name[COMPLETE_NAME_BYTES];
-	int fd = tree_open(root_fd, FILLING);
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-	bool given = false;
 
 	step_of(GIVEN, node, name);
-	for (struct dirent *entry; dir && !given && (entry = readdir(dir));) {
-		snprintf(path, sizeof(path), "%.*s/%s", NAME_BYTES, entry->d_name, name);
-		given = entry->d_name[0] != '.' && tree_has(dirfd(dir), path);
+	FOR_EACH_ENTRY (entry, directory_of(tree_open(root_fd, FILLING))) {
+		snprintf(path, sizeof(path), "%.*s/%s", NAME_BYTES, entry.name, name);
+		if (entry.name[0] != '.' && tree_has(entry.directory, path))
+			return true;
 	}
-	if (dir)
-		closedir(dir);
-	else if (fd >= 0)
-		close(fd);
-	return given;
+	return false;
 }
 
 /* --- by this one */

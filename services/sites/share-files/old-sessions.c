@@ -26,6 +26,7 @@
 #include "services/sites/share-files/feature.h"
 #include "services/sites/share-files/old-sessions.h"
 #include "services/sites/ssh/uploads.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/site/carry.h"
@@ -65,26 +66,22 @@ static uint64_t lifetime_in(int fd)
 static uint64_t lifetime_of(const struct cluster_share *share, int share_fd)
 {
 	uint64_t longest = lifetime_in(share_fd);
-	int own = served_open(share_fd, ".", O_DIRECTORY), left = FOLDERS_MAX;
-	DIR *dir = own < 0 ? NULL : fdopendir(own);
+	int left = FOLDERS_MAX;
 
 	for (size_t i = 0; i < php_site(share)->ini.count; i++)
 		longest = longer(longest, session_lifetime(php_site(share)->ini.word[i],
 							   strlen(php_site(share)->ini.word[i])));
-	for (struct dirent *entry; dir && left > 0 && (entry = readdir(dir));) {
-		if (entry->d_name[0] == '.' || entry->d_type != DT_DIR)
+	FOR_EACH_ENTRY (entry, directory_of(served_open(share_fd, ".", O_DIRECTORY))) {
+		if (entry.name[0] == '.' || entry.type != DT_DIR)
 			continue;
-		int folder = served_open(share_fd, entry->d_name, O_DIRECTORY);
+		int folder = served_open(share_fd, entry.name, O_DIRECTORY);
 		if (folder >= 0) {
 			longest = longer(longest, lifetime_in(folder));
 			close(folder);
 		}
-		left--;
+		if (--left == 0)
+			break;
 	}
-	if (dir)
-		closedir(dir);
-	else if (own >= 0)
-		close(own);
 	return longest;
 }
 
@@ -112,18 +109,17 @@ struct pass {
 static unsigned long remove_old(int fd, bool (*is_ours)(const char *name), struct pass *pass,
 				uint64_t lifetime_s)
 {
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 	unsigned long removed = 0, seen = 0;
 	struct stat st;
 
-	if (!dir && fd >= 0)
-		close(fd);
-	for (struct dirent *entry; dir && seen < pass->most && (entry = readdir(dir));) {
-		if (!is_ours(entry->d_name))
+	FOR_EACH_ENTRY (entry, directory_of(fd)) {
+		if (seen >= pass->most)
+			break;
+		if (!is_ours(entry.name))
 			continue;
-		if (fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+		if (fstatat(entry.directory, entry.name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
 		    S_ISREG(st.st_mode) && session_is_old(&pass->clock, st.st_mtime, lifetime_s) &&
-		    unlinkat(dirfd(dir), entry->d_name, 0) == 0)
+		    unlinkat(entry.directory, entry.name, 0) == 0)
 			removed++;
 		if (++seen % STEP != 0)
 			continue;
@@ -132,8 +128,6 @@ static unsigned long remove_old(int fd, bool (*is_ours)(const char *name), struc
 			break; /* each further lock would be taken from the new server */
 	}
 	pass->kept += seen - removed;
-	if (dir)
-		closedir(dir);
 	return removed;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "services/sites/ssh/command.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/site/wake.h"
@@ -15,17 +16,12 @@
 /* The lines "=HOST SITE" have the short name of a renamed site. */
 static bool site_of(const char *user, char site[NAME_BYTES])
 {
-	FILE *keys = fopen(DOOR_KEYS, "re");
-	char *line = NULL, host[SITE_HOST_MAX + 1];
-	size_t room = 0;
-	bool found = false;
+	char host[SITE_HOST_MAX + 1];
 
-	while (keys && !found && getline(&line, &room, keys) > 0)
-		found = sscanf(line, "=%64s %31s", host, site) == 2 && strcmp(host, user) == 0;
-	free(line);
-	if (keys)
-		fclose(keys);
-	return found || site_name(user, site);
+	FOR_EACH_LINE (line, fopen(DOOR_KEYS, "re"))
+		if (sscanf(line.text, "=%64s %31s", host, site) == 2 && strcmp(host, user) == 0)
+			return true;
+	return site_name(user, site);
 }
 
 static int print_keys(const char *user)
@@ -51,17 +47,12 @@ static int print_keys(const char *user)
 /* Such a site has a line "+SITE". Its service decides again. */
 static bool has_shell(const char *user)
 {
-	char *line = NULL, site[NAME_BYTES], name[NAME_BYTES];
-	FILE *keys = site_of(user, site) ? fopen(DOOR_KEYS, "re") : NULL;
-	size_t room = 0;
-	bool found = false;
+	char site[NAME_BYTES], name[NAME_BYTES];
 
-	while (keys && !found && getline(&line, &room, keys) > 0)
-		found = sscanf(line, "+%31s", name) == 1 && strcmp(name, site) == 0;
-	free(line);
-	if (keys)
-		fclose(keys);
-	return found;
+	FOR_EACH_LINE (line, site_of(user, site) ? fopen(DOOR_KEYS, "re") : NULL)
+		if (sscanf(line.text, "+%31s", name) == 1 && strcmp(name, site) == 0)
+			return true;
+	return false;
 }
 
 static int print_logs(const char *user)

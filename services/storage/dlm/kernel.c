@@ -16,6 +16,7 @@
 
 #include "services/storage/dlm/wire.h"
 #include "src/base/bytes.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/kernel/kernel_file.h"
@@ -46,13 +47,9 @@ static int remove_directory(const char *path)
 static void for_each_entry(const char *path,
 			   void (*each)(const char *path, const char *name, void *), void *argument)
 {
-	DIR *dir = opendir(path);
-	if (!dir)
-		return;
-	for (struct dirent *entry; (entry = readdir(dir));)
-		if (entry->d_name[0] != '.' && entry->d_type == DT_DIR)
-			each(path, entry->d_name, argument);
-	closedir(dir);
+	FOR_EACH_ENTRY (entry, opendir(path))
+		if (entry.name[0] != '.' && entry.type == DT_DIR)
+			each(path, entry.name, argument);
 }
 
 static void remove_entry(const char *path, const char *name, void *argument)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 
@@ -50,11 +51,7 @@ bool saved_read(struct wire_message *message, const char *lockspace)
 void saved_each(void (*each)(const struct wire_message *, void *), void *argument)
 {
 	struct wire_message message;
-	DIR *dir = opendir(SAVED_DIRECTORY);
-	if (!dir)
-		return;
-	for (struct dirent *entry; (entry = readdir(dir));)
-		if (wire_lockspace_is_valid(entry->d_name) && saved_read(&message, entry->d_name))
+	FOR_EACH_ENTRY (entry, opendir(SAVED_DIRECTORY))
+		if (wire_lockspace_is_valid(entry.name) && saved_read(&message, entry.name))
 			each(&message, argument);
-	closedir(dir);
 }

@@ -15,6 +15,7 @@
 #include "services/storage/drbd/drbd.h"
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/partition.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
@@ -29,14 +30,10 @@ struct patient {
 
 static void read_disks(struct data_view *view)
 {
-	char line[512];
-	FILE *file = fopen("/proc/drbd", "re");
-
 	view->disk[0] = view->peer_disk[0] = '\0';
-	while (file && fgets(line, sizeof(line), file) && !data_health_read_drbd(line, view))
-		;
-	if (file)
-		fclose(file);
+	FOR_EACH_LINE (line, fopen("/proc/drbd", "re"))
+		if (data_health_read_drbd(line.text, view))
+			break;
 	if (drbd_is_put_away()) /* it is only slow, which service fence tells */
 		view->disk[0] = '\0';
 }
@@ -44,16 +41,11 @@ static void read_disks(struct data_view *view)
 /* False: it is not mounted. */
 static bool read_mount(struct data_view *view, const char *directory)
 {
-	char line[512];
-	bool found = false;
-	FILE *file = fopen("/proc/self/mounts", "re");
-
 	view->read_only = false;
-	while (file && !found && fgets(line, sizeof(line), file))
-		found = data_health_read_mount(line, directory, view);
-	if (file)
-		fclose(file);
-	return found;
+	FOR_EACH_LINE (line, fopen("/proc/self/mounts", "re"))
+		if (data_health_read_mount(line.text, directory, view))
+			return true;
+	return false;
 }
 
 static void read_space(struct data_view *view, const char *directory)

@@ -8,6 +8,7 @@
  * It decides nothing. If it ends, the next one is told all again; those who wait go on waiting.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
@@ -28,7 +29,9 @@
 #include "services/storage/drbd/fence_local.h"
 #include "src/base/clock.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
+#include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/cluster/words.h"
 #include "src/config/timers.h"
@@ -87,19 +90,16 @@ static bool somebody_is_about_to_write(const struct fencer *f)
  * ds:MINE/PEER …". */
 static void read_peer_disk(struct drbd_state *state)
 {
-	char line[256], *at;
-	FILE *file = fopen("/proc/drbd", "re");
+	char *at;
 
-	while (file && fgets(line, sizeof(line), file)) {
-		if (!strstr(line, " 0: cs:") || !(at = strstr(line, " ds:")) ||
+	FOR_EACH_LINE (line, fopen("/proc/drbd", "re")) {
+		if (!strstr(line.text, " 0: cs:") || !(at = strstr(line.text, " ds:")) ||
 		    !(at = strchr(at, '/')))
 			continue;
 		at[1 + strcspn(at + 1, " \n")] = '\0';
 		if (strlen(at + 1) < sizeof(state->peer_disk))
 			strcpy(state->peer_disk, at + 1);
 	}
-	if (file)
-		fclose(file);
 }
 
 /* Where the kernel counts what the disk does. */
@@ -149,11 +149,9 @@ static void look_at_disk(struct fencer *f)
 		return;
 	f->crawl.late_ms += now_ms - due_ms;
 	f->crawl.patience_ms = limit_ms;
-	FILE *file = fopen(f->disk, "re");
-	if (file && !(fgets(line, sizeof(line), file) && disk_counts_read(&counts, line)))
+	small_file_read(AT_FDCWD, f->disk, line, sizeof(line));
+	if (!disk_counts_read(&counts, line))
 		counts = (struct disk_counts){0};
-	if (file)
-		fclose(file);
 	disk_silence_look(&f->silence, &counts, now_ms, limit_ms);
 	disk_pace_look(&f->pace, &counts, now_ms);
 	f->crawls = disk_crawl_look(&f->crawl, &counts, now_ms);

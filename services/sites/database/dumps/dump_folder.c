@@ -1,6 +1,5 @@
 #include "services/sites/database/dumps/dump_folder.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -14,6 +13,7 @@
 #include "services/sites/database/dumps/copy.h"
 #include "services/sites/database/dumps/dump.h"
 #include "services/sites/database/dumps/dump_filter.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 #include "src/site/budget.h"
@@ -97,16 +97,12 @@ static bool is_dump(const char *name, const char *suffix)
 static void remove_old(int folder, const char *suffix, time_t now)
 {
 	char oldest[NAME_MAX];
-	DIR *dir = fdopendir(openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 
 	name_of(now - (DUMPS_KEPT - 1) * DAY_S, oldest);
-	for (struct dirent *entry; dir && (entry = readdir(dir));)
-		if (is_dump(entry->d_name, suffix) &&
-		    strncmp(entry->d_name, oldest, DAY_LENGTH) < 0 &&
-		    unlinkat(folder, entry->d_name, 0) < 0)
-			log_warn("remove %s", entry->d_name);
-	if (dir)
-		closedir(dir);
+	FOR_EACH_ENTRY (entry, directory_of(tree_open(folder, ".")))
+		if (is_dump(entry.name, suffix) && strncmp(entry.name, oldest, DAY_LENGTH) < 0 &&
+		    unlinkat(folder, entry.name, 0) < 0)
+			log_warn("remove %s", entry.name);
 }
 
 /* Neither unlink(2) nor rename(2) removes a directory. */

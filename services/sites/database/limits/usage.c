@@ -12,6 +12,7 @@
 
 #include "services/sites/database/dumps/scratch.h"
 #include "services/sites/database/limits/folder_sizes.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 
@@ -48,16 +49,13 @@ static void add_temporary_tables(const char *directory, struct server_view *view
 	uint64_t id;
 
 	snprintf(path, sizeof(path), "%s/temporary", directory);
-	DIR *dir = opendir(path);
-	for (struct dirent *entry; dir && (entry = readdir(dir));) {
-		if (sscanf(entry->d_name, "#sql-temptable-%*x-%" SCNx64, &id) != 1)
+	FOR_EACH_ENTRY (entry, opendir(path)) {
+		if (sscanf(entry.name, "#sql-temptable-%*x-%" SCNx64, &id) != 1)
 			continue;
 		for (size_t i = 0; i < view->session_count; i++)
 			if (view->session[i].id == id)
-				named[i] += folder_file_bytes(dirfd(dir), entry->d_name);
+				named[i] += folder_file_bytes(entry.directory, entry.name);
 	}
-	if (dir)
-		closedir(dir);
 	for (size_t i = 0; i < view->session_count; i++)
 		if (view->session[i].site)
 			view->session[i].site->temporary_bytes +=
