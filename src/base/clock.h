@@ -16,4 +16,10 @@
 uint64_t clock_now_us(clockid_t clock);
 uint64_t clock_now_ms(clockid_t clock);
 
+/* Sleeps for all of that time, whatever signals come. Async-signal-safe. */
+void clock_sleep_ms(uint64_t ms);
+/* strftime(3) in UTC; "" if it does not fit. Returns `text`. */
+[[gnu::format(strftime, 3, 0)]] char *clock_utc(char *text, size_t bytes, const char *format,
+						time_t time);
+
 #endif

@@ -196,13 +196,10 @@ static void json_gossip(struct printer *p, const struct control_gossip *g)
 /* RFC 3339, UTC, milliseconds. */
 static void stamp(uint64_t age_ms, char text[40])
 {
-	struct tm tm;
 	char day[32];
 
 	int64_t ms = (int64_t)clock_now_ms(CLOCK_REALTIME) - (int64_t)age_ms;
-	time_t seconds = (time_t)(ms / 1000);
-	gmtime_r(&seconds, &tm);
-	strftime(day, sizeof(day), "%Y-%m-%dT%H:%M:%S", &tm);
+	clock_utc(day, sizeof(day), "%FT%T", (time_t)(ms / 1000));
 	snprintf(text, 40, "%s.%03dZ", day, (int)(ms % 1000));
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/str.h"
 #include "src/clusterfile/key_tables.h"
 #include "src/clusterfile/parse.h"
 
@@ -29,10 +30,8 @@ const struct key *identity_keys(void)
 static void list_keys(const struct key *keys, char *text, size_t bytes)
 {
 	snprintf(text, bytes, ", expected %s", keys->name);
-	for (const struct key *key = keys + 1; key->name; key++) {
-		const size_t used = strlen(text);
-		snprintf(text + used, bytes - used, "%s%s", key[1].name ? ", " : " or ", key->name);
-	}
+	for (const struct key *key = keys + 1; key->name; key++)
+		str_append(text, bytes, "%s%s", key[1].name ? ", " : " or ", key->name);
 }
 
 bool node_identity_parse(struct node_identity *identity, const char *file, const char *text,

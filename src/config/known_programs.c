@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/str.h"
+
 #define WORD_BYTES 64
 
 /* Whoever logs in, and every job, is to be able to do what its user can elsewhere. */
@@ -36,10 +38,7 @@ static bool is_shell(const char *path)
 	static const char *const shells[] = {"sh", "bash", "dash", "ash", "busybox"};
 	const char *slash = strrchr(path, '/');
 
-	for (size_t i = 0; i < sizeof(shells) / sizeof(shells[0]); i++)
-		if (strcmp(slash ? slash + 1 : path, shells[i]) == 0)
-			return true;
-	return false;
+	return STR_IS_IN(slash ? slash + 1 : path, shells);
 }
 
 /* The first known program that a script runs: where a command begins, perhaps behind `exec`. */

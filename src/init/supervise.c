@@ -1,3 +1,4 @@
+#include "src/base/clock.h"
 #include "src/base/deadline.h"
 #include "src/base/subprocess.h"
 #include "src/init/cluster_copy.h"
@@ -81,13 +82,12 @@ static void find_runtime_directory(struct supervisor *sv)
 /* What a supervisor that crashed was about to start holds its lock until it is executed. */
 static int lock_patiently(int fd)
 {
-	const struct timespec pause = {.tv_nsec = 10000000};
 	int tries = LOCK_TRIES;
 
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK || --tries == 0)
 			return -1;
-		nanosleep(&pause, NULL);
+		clock_sleep_ms(10);
 	}
 	return 0;
 }

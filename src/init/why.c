@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/str.h"
 #include "src/init/conditions.h"
 #include "src/init/denials.h"
 
@@ -25,18 +26,6 @@ add(struct why *why, uint32_t depth, const char *about, const char *name, const 
 	return line;
 }
 
-/* Text behind text, as much as fits. */
-static void __attribute__((format(printf, 3, 4)))
-append(char *text, size_t bytes, const char *fmt, ...)
-{
-	size_t used = strlen(text);
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text + used, bytes - used, fmt, ap);
-	va_end(ap);
-}
-
 /* ---- who is there ---- */
 
 const char *why_quorum(char *text, size_t bytes)
@@ -50,8 +39,8 @@ const char *why_quorum(char *text, size_t bytes)
 		 cluster->voter_count, alive == 1 ? "is" : "are", cluster->voter_count / 2 + 1);
 	for (size_t i = 0, named = 0; i < cluster->node_count; i++)
 		if (cluster->node[i].voter && !cluster_is_alive(i))
-			append(text, bytes, "%s %s",
-			       named++ ? "" : "; silent:", cluster->node[i].name);
+			str_append(text, bytes, "%s %s",
+				   named++ ? "" : "; silent:", cluster->node[i].name);
 	return text;
 }
 
@@ -69,11 +58,11 @@ static void members_line(const struct supervisor *sv, const struct condition *co
 		const struct cluster_node *node = &cluster->node[i];
 		if (strcmp(node->role, condition->argument) != 0)
 			continue;
-		append(line->text, sizeof(line->text), "%s %s (%s)", named++ ? "," : ":",
-		       node->name,
-		       !cluster_is_alive(i)			    ? "not alive"
-		       : cluster_view()->state.member[i].said.ready ? "ready"
-								    : "not ready");
+		str_append(line->text, sizeof(line->text), "%s %s (%s)", named++ ? "," : ":",
+			   node->name,
+			   !cluster_is_alive(i)				? "not alive"
+			   : cluster_view()->state.member[i].said.ready ? "ready"
+									: "not ready");
 	}
 }
 
@@ -114,9 +103,9 @@ static void votes_line(uint32_t depth, struct why *why)
 			if (strcmp(why_vote(i, place++), answers[a]) != 0)
 				continue;
 			if (named++ == 0)
-				append(line->text, sizeof(line->text),
-				       "%s%s:", line->text[0] ? "; " : "", words[a]);
-			append(line->text, sizeof(line->text), " %s", cluster->node[i].name);
+				str_append(line->text, sizeof(line->text),
+					   "%s%s:", line->text[0] ? "; " : "", words[a]);
+			str_append(line->text, sizeof(line->text), " %s", cluster->node[i].name);
 		}
 	}
 }
@@ -225,7 +214,7 @@ static const char *unfit(const struct supervisor *sv, const struct candidate *c,
 			 unserved ? unserved->name : "");
 		break;
 	case CANDIDATE_DEGRADED:
-		append(text, bytes, "%s: %s", other, sv->instance[c->other]->alarm);
+		str_append(text, bytes, "%s: %s", other, sv->instance[c->other]->alarm);
 		break;
 	case CANDIDATE_CONFLICT:
 		snprintf(text, bytes, "%s conflicts with %s, which runs", name, other);
@@ -259,8 +248,8 @@ const char *why_lease(const struct supervisor *sv, const struct lease_view *leas
 	else if (able && candidate)
 		unfit(sv, candidate, unable, sizeof(unable));
 	if (unable[0])
-		append(text, bytes, "%s%s could not hold it: %s", text[0] ? "; " : "",
-		       view->self->name, unable);
+		str_append(text, bytes, "%s%s could not hold it: %s", text[0] ? "; " : "",
+			   view->self->name, unable);
 	return text;
 }
 

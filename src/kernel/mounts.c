@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/str.h"
+
 /* Of the kernel itself: no disk and no server behind them. */
 static const char *const kernel_types[] = {
 	"autofs",  "binfmt_misc", "bpf",	 "cgroup",   "cgroup2",	  "configfs",
@@ -15,20 +17,9 @@ static const char *const kernel_types[] = {
 static const char *const network_types[] = {"9p",   "afs", "ceph", "cifs",
 					    "fuse", "nfs", "nfs4", "smb3"};
 
-#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
-
-static bool is_one_of(const char *type, const char *const *table, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(type, table[i]) == 0)
-			return true;
-	return false;
-}
-
 static bool is_network(const char *type)
 {
-	return is_one_of(type, network_types, COUNT(network_types)) ||
-	       strncmp(type, "fuse.", 5) == 0;
+	return STR_IS_IN(type, network_types) || strncmp(type, "fuse.", 5) == 0;
 }
 
 /* Blanks and backslashes of paths are written as three octal digits (proc(5)). */
@@ -99,7 +90,7 @@ static bool is_kept(const struct mounts *mounts, const struct mount_entry *entry
 	for (size_t steps = 0; entry && steps <= mounts->count; steps++) {
 		if (strcmp(entry->path, "/") == 0)
 			return true;
-		if (!is_one_of(entry->type, kernel_types, COUNT(kernel_types)))
+		if (!STR_IS_IN(entry->type, kernel_types))
 			return false;
 		entry = parent_of(mounts, entry);
 	}
@@ -182,5 +173,5 @@ const struct mount_entry *mounts_root(const struct mounts *mounts)
 
 bool mount_is_memory(const struct mount_entry *entry)
 {
-	return is_one_of(entry->type, kernel_types, COUNT(kernel_types));
+	return STR_IS_IN(entry->type, kernel_types);
 }

@@ -1,7 +1,6 @@
 #include "src/machine/crash.h"
 
 #include <elf.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdint.h>
@@ -9,10 +8,10 @@
 #include <sys/auxv.h>
 #include <sys/reboot.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <ucontext.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/embedded.h"
 #include "src/base/log.h"
 
@@ -166,14 +165,6 @@ static void report(int number, const siginfo_t *info, const void *context)
 
 /* ---- what follows ---- */
 
-static void pause_seconds(time_t seconds)
-{
-	struct timespec left = {.tv_sec = seconds};
-
-	while (nanosleep(&left, &left) < 0 && errno == EINTR)
-		;
-}
-
 /* The call itself: what the C library does around fork may be what is broken. */
 static pid_t child(void)
 {
@@ -193,7 +184,7 @@ static void reset_later(void)
 	if (child() != 0)
 		return;
 	int fd = open("/proc/sysrq-trigger", O_WRONLY | O_CLOEXEC);
-	pause_seconds(RESET_SECONDS);
+	clock_sleep_ms(RESET_SECONDS * 1000);
 	if (write(fd, "b", 1) != 1)
 		_exit(1);
 	_exit(0);
@@ -238,7 +229,7 @@ static void on_crash(int number, siginfo_t *info, void *context)
 	add(&line, " s");
 	say(&line);
 	write_all();
-	pause_seconds(CRASH_SECONDS);
+	clock_sleep_ms(CRASH_SECONDS * 1000);
 	reset_later();
 	syscall(SYS_reboot, 0xfee1dead, 0x28121969, RB_AUTOBOOT, NULL);
 	for (;;)

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
@@ -392,15 +393,6 @@ static int try_reboot(const char *what, unsigned how)
 	return step.result;
 }
 
-static void pause_ms(uint64_t ms)
-{
-	struct timespec left = {.tv_sec = (time_t)(ms / 1000),
-				.tv_nsec = (long)(ms % 1000) * 1000000};
-
-	while (nanosleep(&left, &left) < 0 && errno == EINTR)
-		;
-}
-
 static _Noreturn void go(enum machine_end end)
 {
 	static const struct {
@@ -425,7 +417,7 @@ static _Noreturn void go(enum machine_end end)
 		try_reboot("halt", RB_HALT_SYSTEM);
 	} else {
 		sysrq(end == MACHINE_POWEROFF ? "o" : "b");
-		pause_ms(REBOOT_MS);
+		clock_sleep_ms(REBOOT_MS);
 		sysrq("b");
 	}
 	for (;;)

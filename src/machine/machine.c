@@ -21,6 +21,7 @@
 #include "src/kernel/disks.h"
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/modules.h"
+#include "src/syntax/lines.h"
 
 #define CONFIG_SERIAL	  "config"
 #define CONFIG_DISK	  "serial:" CONFIG_SERIAL
@@ -119,18 +120,10 @@ void machine_mount_early(void)
 		log_warn("ctrl-alt-del");
 }
 
-static bool has_word(const struct words *words, const char *word)
-{
-	for (size_t i = 0; words && i < words->count; i++)
-		if (strcmp(words->word[i], word) == 0)
-			return true;
-	return false;
-}
-
 void machine_load_modules(const struct words *modules, const struct words *loaded)
 {
 	for (size_t i = 0; i < modules->count; i++)
-		if (!has_word(loaded, modules->word[i]))
+		if (!loaded || !words_have(loaded, modules->word[i]))
 			modules_load(modules->word[i]); /* says what went wrong */
 }
 

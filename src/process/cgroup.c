@@ -17,6 +17,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/str.h"
 #include "src/base/tree.h"
 
 #define TREES_MAX   64	 /* supervisors that share one parent cgroup (tests, containers) */
@@ -433,30 +434,18 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 	return 0;
 }
 
-/* The value of "NAME VALUE" among the lines of a file; 0 if it is not there. */
-static unsigned long counter(const char *text, const char *name)
-{
-	size_t length = strlen(name);
-	for (const char *line = text; line; line = strchr(line, '\n')) {
-		line += *line == '\n';
-		if (strncmp(line, name, length) == 0 && line[length] == ' ')
-			return strtoul(line + length, NULL, 10);
-	}
-	return 0;
-}
-
 enum cgroup_oom cgroup_oom(int cgroup_fd)
 {
 	char text[512];
 	if (small_file_read(cgroup_fd, "memory.events", text, sizeof(text)) < 0)
 		return CGROUP_OOM_NONE;
-	if (counter(text, "oom_kill") == 0)
+	if (str_number_after(text, "oom_kill ") == 0)
 		return CGROUP_OOM_NONE;
-	if (counter(text, "oom") > 0)
+	if (str_number_after(text, "oom ") > 0)
 		return CGROUP_OOM_OWN;
 	/* Without a slice that is the tree, which has no limit. */
 	small_file_read(cgroup_fd, "../memory.events.local", text, sizeof(text));
-	return counter(text, "oom") > 0 ? CGROUP_OOM_SLICE : CGROUP_OOM_OTHER;
+	return str_number_after(text, "oom ") > 0 ? CGROUP_OOM_SLICE : CGROUP_OOM_OTHER;
 }
 
 const char *cgroup_oom_name(enum cgroup_oom oom)
@@ -476,7 +465,7 @@ unsigned long cgroup_oom_count(int oom_fd)
 	char text[512];
 	ssize_t n = pread(oom_fd, text, sizeof(text) - 1, 0);
 	text[n < 0 ? 0 : n] = '\0';
-	return counter(text, "oom_kill");
+	return str_number_after(text, "oom_kill ");
 }
 
 int cgroup_events_open(int cgroup_fd)

@@ -13,6 +13,7 @@
 
 #include "src/base/random.h"
 #include "src/base/socket.h"
+#include "src/base/str.h"
 #include "src/process/privilege.h"
 #include "src/process/seccomp_names.h"
 
@@ -116,10 +117,7 @@ static bool kinds_matter(const char *call)
 {
 	static const char *const calls[] = {"socket", "socketpair", "ioctl", "prctl"};
 
-	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
-		if (strcmp(calls[i], call) == 0)
-			return true;
-	return false;
+	return STR_IS_IN(call, calls);
 }
 
 static void add_word(struct learned *learned, const char *word)
@@ -214,9 +212,7 @@ static bool read_group(const char *groups, const char *line, struct group *group
 
 static void append(char *text, size_t bytes, const char *word)
 {
-	size_t used = strlen(text);
-
-	snprintf(text + used, bytes - used, "%s%s", used ? " " : "", word);
+	str_append(text, bytes, "%s%s", *text ? " " : "", word);
 }
 
 /* Puts the group's name into the text, if it fits, and marks what it covers; how many words it has

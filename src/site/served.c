@@ -3,19 +3,17 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "src/base/str.h"
 
 bool served_is_kept(const char *name)
 {
 #define NAME(name) name,
 	static const char *const kept[] = {SHARE_PRESENT(NAME) SHARE_PAST(NAME)};
 
-	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)
-		if (strcmp(kept[i], name) == 0)
-			return true;
-	return false;
+	return STR_IS_IN(name, kept);
 }
 
 int served_open(int fd, const char *name, int flags)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "src/base/str.h"
 #include "src/syntax/text.h"
 
 #define FOUND_BYTES 64 /* of a wrong value are shown */
@@ -518,4 +519,9 @@ char *list_without_commas(struct arena *arena, const char *value)
 			at += list_word_length(at);
 	}
 	return copy;
+}
+
+bool words_have(const struct words *words, const char *word)
+{
+	return str_is_among(word, (const char *const *)words->word, words->count);
 }

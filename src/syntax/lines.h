@@ -91,6 +91,7 @@ char *list_without_commas(struct arena *arena, const char *value);
 /* Appends a word that lives in the arena to words that are empty or were all added so. False with
  * errno ENOMEM, also for a NULL that failed so. */
 bool words_add(struct arena *arena, struct words *words, char *word);
+bool words_have(const struct words *words, const char *word);
 /* All of them with single blanks between; NULL with errno ENOMEM. */
 const char *words_join(struct arena *arena, const struct words *words);
 

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/clock.h"
+
 #define DIGITS "0123456789"
 
 /* One of the characters `before`, if there are any, and a number of exactly that width. */
@@ -70,9 +72,5 @@ bool moment_parse(const char *text, time_t now, struct moment *moment)
 
 const char *moment_text(time_t time, char text[MOMENT_BYTES])
 {
-	struct tm tm;
-
-	if (!gmtime_r(&time, &tm) || strftime(text, MOMENT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-		*text = '\0';
-	return text;
+	return clock_utc(text, MOMENT_BYTES, "%FT%TZ", time);
 }

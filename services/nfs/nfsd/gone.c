@@ -9,6 +9,7 @@
 
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/str.h"
 #include "src/clusterfile/ports.h"
 #include "src/kernel/kernel_file.h"
 #include "src/kernel/knock.h"
@@ -17,23 +18,10 @@
 #define INFO_BYTES 4096
 #define KNOCK_MS   1500 /* the first try may get lost, the second comes after a second */
 
-/* What stands behind `key` at the beginning of a line. */
-static const char *value_of(const char *info, const char *key)
-{
-	const size_t length = strlen(key);
-
-	for (const char *line = info; line != NULL; line = strchr(line, '\n')) {
-		line += *line == '\n';
-		if (strncmp(line, key, length) == 0)
-			return line + length;
-	}
-	return NULL;
-}
-
 bool gone_read(const char *info, struct gone_client *client)
 {
-	const char *address = value_of(info, "address: \"");
-	const char *silent = value_of(info, "seconds from last renew: ");
+	const char *address = str_line_after(info, "address: \"");
+	const char *silent = str_line_after(info, "seconds from last renew: ");
 	char text[INET_ADDRSTRLEN];
 
 	return address != NULL && silent != NULL && sscanf(address, "%15[0-9.]:", text) == 1 &&

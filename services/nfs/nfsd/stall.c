@@ -3,28 +3,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/str.h"
 #include "src/site/serving.h"
-
-/* The number behind `key`; UINT64_MAX if the key is missing. */
-static uint64_t number_after(const char *text, const char *key)
-{
-	const char *found = strstr(text, key);
-
-	return found ? strtoull(found + strlen(key), NULL, 10) : UINT64_MAX;
-}
 
 struct stall_thread stall_read_task(int pid, const char *status)
 {
-	const uint64_t voluntary = number_after(status, "\nvoluntary_ctxt_switches:");
-	const uint64_t forced = number_after(status, "\nnonvoluntary_ctxt_switches:");
+	const uint64_t voluntary = str_number_after(status, "voluntary_ctxt_switches:");
+	const char *forced = str_line_after(status, "nonvoluntary_ctxt_switches:");
 
-	if (voluntary == UINT64_MAX || forced == UINT64_MAX)
+	if (!forced) /* it follows the other one */
 		return (struct stall_thread){0};
 	return (struct stall_thread){
 		.pid = pid,
 		.blocked = strstr(status, "\nState:\tD") != NULL,
 		.running = strstr(status, "\nState:\tR") != NULL,
-		.switches = voluntary + forced,
+		.switches = voluntary + strtoull(forced, NULL, 10),
 		.sleeps = voluntary,
 	};
 }

@@ -38,6 +38,7 @@
 #include "services/nfs/share/silence.h"
 #include "services/nfs/share/stuck.h"
 #include "services/nfs/share/watcher.h"
+#include "src/base/clock.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
@@ -57,13 +58,6 @@
 #define STANDBY_PATIENCE_MS 30000 /* longer than a takeover */
 #define OVERDUE_MS	    (2 * SERVER_PROBE_INTERVAL_MS)
 #define LOG_EVERY_TRIES	    20
-
-static void sleep_ms(int ms)
-{
-	const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
-
-	nanosleep(&time, NULL);
-}
 
 /* Answers of a server that is not there yet, or not ready: worth another try. */
 static bool may_pass(int error)
@@ -226,7 +220,7 @@ static int mount_share(const struct worker_context *context, const struct cluste
 		}
 		if (tries++ % LOG_EVERY_TRIES == 0)
 			log_warn("mount %s: trying on", source);
-		sleep_ms(wait_ms);
+		clock_sleep_ms((uint64_t)wait_ms);
 		wait_ms = wait_ms * 2 > RETRY_MAX_MS ? RETRY_MAX_MS : wait_ms * 2;
 	}
 }

@@ -22,6 +22,7 @@
 
 #include "services/node/check/feature.h"
 #include "services/node/check/http.h"
+#include "src/base/clock.h"
 #include "src/base/fastcgi.h"
 #include "src/base/socket.h"
 #include "src/syntax/values.h"
@@ -225,14 +226,6 @@ static void say(const char *text)
 	dprintf(STDERR_FILENO, "%s\n", text);
 }
 
-static void wait_ms(long ms)
-{
-	struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
-
-	while (nanosleep(&left, &left) < 0 && errno == EINTR)
-		;
-}
-
 /* Says what is in the way, and again only when that changes. */
 static void ask_until_ready(struct check *check)
 {
@@ -242,7 +235,7 @@ static void ask_until_ready(struct check *check)
 		if (strcmp(said, check->text) != 0)
 			say(check->text);
 		memcpy(said, check->text, sizeof(said));
-		wait_ms(again_ms);
+		clock_sleep_ms((uint64_t)again_ms);
 		again_ms = again_ms * 2 < AGAIN_MAX_MS ? again_ms * 2 : AGAIN_MAX_MS;
 	}
 }

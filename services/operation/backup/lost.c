@@ -9,6 +9,7 @@
 #include "services/operation/backup/task.h"
 #include "services/sites/database/accounts/extra.h"
 #include "services/sites/database/feature.h"
+#include "src/syntax/lines.h"
 #include "src/syntax/moment.h"
 
 #define EMPTY_ALARM_S ((time_t)7 * 86400) /* a site may empty a database on purpose */
@@ -57,16 +58,6 @@ static void examine(struct search *s, const char *name, const char *in_server, b
 		     : "");
 }
 
-static bool is_named(const struct cluster_share *site, const char *name)
-{
-	const struct words *names = &database_site(site)->extra;
-
-	for (size_t i = 0; i < names->count; i++)
-		if (strcmp(names->word[i], name) == 0)
-			return true;
-	return false;
-}
-
 struct lost lost_find(const struct cluster *cluster, const struct cluster_share *site)
 {
 	static struct extra_list list;
@@ -84,7 +75,7 @@ struct lost lost_find(const struct cluster *cluster, const struct cluster_share 
 		exit(1);
 	examine(&s, own.name, own.name, true);
 	for (const struct extra_database *one = list.all; one < list.all + list.count; one++)
-		if (is_named(site, one->name))
+		if (words_have(&database_site(site)->extra, one->name))
 			examine(&s, one->name, one->in_server, one->exists);
 	return s.lost;
 }

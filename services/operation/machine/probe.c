@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "services/node/network/paths.h"
+#include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/config/cluster.h"
@@ -46,14 +47,6 @@ struct probe {
 	struct peer peer[CLUSTER_NODES_MAX];
 	size_t count;
 };
-
-static uint64_t now_us(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
 
 static bool has_results(const struct probe *probe)
 {
@@ -102,7 +95,7 @@ static void receive(struct probe *probe, size_t k)
 		send_to(probe, peer, k, &packet, (size_t)bytes);
 		return;
 	}
-	const uint64_t took_us = now_us() - packet.sent_us;
+	const uint64_t took_us = clock_now_us(CLOCK_MONOTONIC) - packet.sent_us;
 	peer->responses[k][bytes == LARGE_BYTES]++;
 	if (!peer->round_trip_us || took_us < peer->round_trip_us)
 		peer->round_trip_us = took_us;
@@ -110,18 +103,18 @@ static void receive(struct probe *probe, size_t k)
 
 static void run_round(struct probe *probe)
 {
-	const uint64_t end_us = now_us() + ROUND_US;
+	const uint64_t end_us = clock_now_us(CLOCK_MONOTONIC) + ROUND_US;
 
 	for (size_t i = 0; i < probe->count; i++)
 		for (size_t k = 0; k < PORTS; k++) {
-			struct packet packet = {.sent_us = now_us()};
+			struct packet packet = {.sent_us = clock_now_us(CLOCK_MONOTONIC)};
 			send_to(probe, &probe->peer[i], k, &packet, SMALL_BYTES);
 			send_to(probe, &probe->peer[i], k, &packet, LARGE_BYTES);
 			/* A response that waits for the other requests would look slow. */
 			if (poll(&probe->socket[k], 1, 1) > 0)
 				receive(probe, k);
 		}
-	for (uint64_t at_us = 0; (at_us = now_us()) < end_us;) {
+	for (uint64_t at_us = 0; (at_us = clock_now_us(CLOCK_MONOTONIC)) < end_us;) {
 		poll(probe->socket, PORTS, (int)((end_us - at_us) / 1000) + 1);
 		for (size_t k = 0; k < PORTS; k++)
 			if (probe->socket[k].revents)
@@ -191,8 +184,8 @@ bool probe_machines(const char *const *argument)
 	}
 	for (size_t k = 0; k < PORTS; k++)
 		open_socket(&probe, k);
-	const uint64_t end_us = now_us() + (uint64_t)seconds * 1000000;
-	for (int after = 0; after < ROUNDS_AFTER && now_us() < end_us;
+	const uint64_t end_us = clock_now_us(CLOCK_MONOTONIC) + (uint64_t)seconds * 1000000;
+	for (int after = 0; after < ROUNDS_AFTER && clock_now_us(CLOCK_MONOTONIC) < end_us;
 	     after += all_are_done(&probe))
 		run_round(&probe);
 	print(&probe);

@@ -4,18 +4,11 @@
 #include <string.h>
 
 #include "services/operation/monitor/report.h"
+#include "src/base/str.h"
 #include "src/syntax/values.h"
 #include "src/worker/events.h"
 
 #define STAMP_LENGTH 24 /* 2026-01-31T12:34:56.789Z */
-
-static bool is_kind(const char *word)
-{
-	for (size_t i = 0; i < EVENT_KINDS; i++)
-		if (strcmp(word, event_kinds[i]) == 0)
-			return true;
-	return false;
-}
 
 void history_add_lines(struct arena *arena, struct words *lines, const char *node, const char *text)
 {
@@ -25,7 +18,8 @@ void history_add_lines(struct arena *arena, struct words *lines, const char *nod
 		char *second = text_split(stamp), *kind = node ? second : text_split(second);
 		const char *name = node ? node : second, *rest = text_split(kind);
 		if (strspn(stamp, "0123456789-:.TZ") != STAMP_LENGTH || stamp[STAMP_LENGTH] ||
-		    !is_name(name) || !is_kind(kind) || strlen(rest) >= EVENT_TEXT_BYTES)
+		    !is_name(name) || !STR_IS_IN(kind, event_kinds) ||
+		    strlen(rest) >= EVENT_TEXT_BYTES)
 			continue;
 		if (!words_add(arena, lines,
 			       arena_printf(arena, "%s %s %s %s", stamp, name, kind, rest)))

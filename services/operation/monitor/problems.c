@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "src/base/str.h"
 #include "src/site/site.h"
 #include "src/syntax/lines.h"
 
@@ -81,10 +82,7 @@ static bool is_shared(const char *kind)
 					     "nearly-full", "notify",	   "quota",   "syslog",
 					     "tunnel",	    "updates"};
 
-	for (size_t i = 0; i < sizeof(shared) / sizeof(*shared); i++)
-		if (strcmp(kind, shared[i]) == 0)
-			return true;
-	return false;
+	return STR_IS_IN(kind, shared);
 }
 
 /* Whether this alarm, or the failure of this service, stops the sites. See client/commands/health.py. */

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
@@ -155,10 +156,5 @@ int store_add(const char *directory, int64_t newest, int64_t number, const char 
 
 const char *store_day(int64_t number, char text[STORE_DAY_BYTES])
 {
-	const time_t time = (time_t)number;
-	struct tm tm;
-
-	gmtime_r(&time, &tm);
-	strftime(text, STORE_DAY_BYTES, "%Y-%m-%d %H:%M:%S", &tm);
-	return text;
+	return clock_utc(text, STORE_DAY_BYTES, "%F %T", (time_t)number);
 }

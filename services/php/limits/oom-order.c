@@ -19,6 +19,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/str.h"
 #include "src/base/tree.h"
 #include "src/process/cgroup.h"
 
@@ -50,13 +51,6 @@ static bool is_slice(const char *name)
 	return strncmp(name, CGROUP_SLICE, strlen(CGROUP_SLICE)) == 0;
 }
 
-static uint64_t number_after(const char *text, const char *label)
-{
-	const char *at = strstr(text, label);
-
-	return at ? strtoull(at + strlen(label), NULL, 10) : 0;
-}
-
 /* Without cached files, which the kernel frees before it kills. */
 static uint64_t bytes_used(int slice)
 {
@@ -64,10 +58,10 @@ static uint64_t bytes_used(int slice)
 
 	small_file_read(slice, "memory.current", current, sizeof(current));
 	small_file_read(slice, "memory.stat", stat + 1, sizeof(stat) - 1);
-	const uint64_t all = number_after(current, "");
-	const uint64_t cached = number_after(stat, "\nactive_file ") +
-				number_after(stat, "\ninactive_file ") +
-				number_after(stat, "\nslab_reclaimable ");
+	const uint64_t all = str_number_after(current, "");
+	const uint64_t cached = str_number_after(stat, "active_file ") +
+				str_number_after(stat, "inactive_file ") +
+				str_number_after(stat, "slab_reclaimable ");
 	return all - MIN(all, cached);
 }
 

@@ -33,6 +33,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/base/str.h"
 #include "src/base/tree.h"
 #include "src/process/cgroup.h"
 #include "src/worker/alarms.h"
@@ -75,11 +76,10 @@ struct sites {
 /* The number after `label` in a file of a cgroup; "": the first one. 0 for "max" and no file. */
 static uint64_t read_number(int cgroup, const char *file, const char *label)
 {
-	char text[4096] = "\n";
+	char text[4096];
 
-	small_file_read(cgroup, file, text + 1, sizeof(text) - 1);
-	const char *at = strstr(text, label);
-	return at ? strtoull(at + strlen(label), NULL, 10) : 0;
+	small_file_read(cgroup, file, text, sizeof(text));
+	return str_number_after(text, label);
 }
 
 /* The size of a service's private /tmp if that is full, else 0. */
@@ -103,7 +103,7 @@ static void read_service(int service, struct usage_sample *sample)
 	const uint64_t processes = read_number(service, "pids.current", "");
 	const uint64_t tmp_bytes = full_tmp_bytes(service);
 
-	sample->refused_forks += read_number(service, "pids.events", "\nmax ");
+	sample->refused_forks += read_number(service, "pids.events", "max ");
 	if (processes > sample->processes)
 		sample->processes = processes;
 	if (processes_max > sample->processes_max)
@@ -117,15 +117,15 @@ static struct usage_sample read_slice(int slice, struct largest *largest)
 	struct usage_sample sample = {
 		.at_ms = loop_now_ms(),
 		.memory_max_bytes = read_number(slice, "memory.max", ""),
-		.out_of_memory = read_number(slice, "memory.events.local", "\noom "),
-		.memory_reclaims = read_number(slice, "memory.events.local", "\nmax "),
-		.reread_bytes = read_number(slice, "memory.stat", "\nworkingset_refault_file ") *
+		.out_of_memory = read_number(slice, "memory.events.local", "oom "),
+		.memory_reclaims = read_number(slice, "memory.events.local", "max "),
+		.reread_bytes = read_number(slice, "memory.stat", "workingset_refault_file ") *
 				(uint64_t)getpagesize(),
-		.cached_bytes = read_number(slice, "memory.stat", "\nactive_file ") +
-				read_number(slice, "memory.stat", "\ninactive_file "),
-		.major_faults = read_number(slice, "memory.stat", "\npgmajfault "),
-		.user_us = read_number(slice, "cpu.stat", "\nuser_usec "),
-		.cpu_us = read_number(slice, "cpu.stat", "\nusage_usec "),
+		.cached_bytes = read_number(slice, "memory.stat", "active_file ") +
+				read_number(slice, "memory.stat", "inactive_file "),
+		.major_faults = read_number(slice, "memory.stat", "pgmajfault "),
+		.user_us = read_number(slice, "cpu.stat", "user_usec "),
+		.cpu_us = read_number(slice, "cpu.stat", "usage_usec "),
 		.cpu_max_pct =
 			(unsigned)(read_number(slice, "cpu.max", "") / CGROUP_SLICE_PERCENT_US),
 	};

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "src/base/clock.h"
+#include "src/base/str.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
 
@@ -26,9 +28,7 @@ static bool parse_version(const struct place *place, const char *value,
 	for (size_t i = 0; (*version = php_version_at(i)); i++) {
 		if (strcmp((*version)->number, value) == 0)
 			return true;
-		const size_t used = strlen(known);
-		snprintf(known + used, sizeof(known) - used, "%s%s", i ? " or " : "",
-			 (*version)->number);
+		str_append(known, sizeof(known), "%s%s", i ? " or " : "", (*version)->number);
 	}
 	return place_expected(place, value, "%s", known);
 }
@@ -51,12 +51,8 @@ static const struct key top_keys[] = {
 
 static bool is_optional_extension(const struct place *place, const char *name)
 {
-	const struct words *known = &php_version_default()->optional;
-
-	for (size_t i = 0; i < known->count; i++)
-		if (strcmp(known->word[i], name) == 0)
-			return true;
-	return place_expected(place, name, "one of those in `supervisor help php-extensions`");
+	return words_have(&php_version_default()->optional, name) ||
+	       place_expected(place, name, "one of those in `supervisor help php-extensions`");
 }
 
 static const struct key site_keys[] = {
@@ -89,12 +85,9 @@ size_t php_version_sites(const struct cluster *cluster, const struct php_version
 
 static bool is_supported(const struct php_version *version, time_t when)
 {
-	char day[32] = "";
-	struct tm parts;
+	char day[32];
 
-	if (gmtime_r(&when, &parts))
-		strftime(day, sizeof(day), "%Y-%m-%d", &parts);
-	return strcmp(day, version->support_ends) <= 0;
+	return strcmp(clock_utc(day, sizeof(day), "%F", when), version->support_ends) <= 0;
 }
 
 static void warn(const struct cluster *cluster, struct config_report *warnings)

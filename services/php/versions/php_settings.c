@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "src/syntax/lines.h"
 #include "src/syntax/values.h"
 
 /* The settings of all versions, one version after the other. */
@@ -46,8 +47,5 @@ bool php_setting_known(const char *name, const char **hint)
 
 bool php_setting_fits(const char *name, const struct php_version *version)
 {
-	for (size_t i = 0; i < version->settings.count; i++)
-		if (strcmp(version->settings.word[i], name) == 0)
-			return true;
-	return is_foreign(name);
+	return words_have(&version->settings, name) || is_foreign(name);
 }

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/swap.h>
@@ -14,6 +13,7 @@
 #include "services/php/wake/feature.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/str.h"
 #include "src/kernel/kernel_file.h"
 #include "src/process/cgroup.h"
 
@@ -37,13 +37,6 @@ struct header {
 	uint32_t version, last_page, bad_pages;
 	char uuid[16], label[16], rest[PAGE_BYTES - 1078], magic[10];
 };
-
-static uint64_t number_after(const char *text, const char *label)
-{
-	const char *at = strstr(text, label);
-
-	return at ? strtoull(at + strlen(label), NULL, 10) : 0;
-}
 
 static struct sysinfo machine(void)
 {
@@ -79,7 +72,7 @@ enum swap_state swap_state(int cgroups)
 	if (small_file_read(cgroups, "memory.zswap.current", text, sizeof(text)) <= 0)
 		return SWAP_FULL;
 	return info.freeswap * info.mem_unit < site_max_bytes(&info) ||
-			       number_after(text, "") > info.totalram * info.mem_unit / 3 * 2
+			       str_number_after(text, "") > info.totalram * info.mem_unit / 3 * 2
 		       ? SWAP_FULL
 		       : SWAP_HAS_ROOM;
 }
@@ -89,7 +82,7 @@ static bool read_resident_bytes(int cgroup, uint64_t *bytes)
 	char text[4096];
 	const bool is_read = small_file_read(cgroup, "memory.stat", text, sizeof(text)) > 0;
 
-	*bytes = number_after(text, "anon ") + number_after(text, "\nshmem ");
+	*bytes = str_number_after(text, "anon ") + str_number_after(text, "shmem ");
 	return is_read;
 }
 
@@ -102,7 +95,7 @@ bool swap_out(int cgroup)
 
 	if (!read_resident_bytes(cgroup, &left) ||
 	    small_file_read(cgroup, "memory.swap.current", text, sizeof(text)) <= 0 ||
-	    left + number_after(text, "") > site_max_bytes(&info))
+	    left + str_number_after(text, "") > site_max_bytes(&info))
 		return false;
 	snprintf(text, sizeof(text), "%" PRIu64, site_max_bytes(&info));
 	if (!write_at(cgroup, "memory.swap.max", text))

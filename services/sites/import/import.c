@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/str.h"
 #include "src/syntax/values.h"
 
 /* What systemd gives a service where its unit says nothing, and what is longer than ours. */
@@ -521,10 +522,7 @@ static const char *const repeated[] = {"After", "ConditionPathExists", "Environm
 
 static bool is_last(const struct unit *unit, const struct unit_line *line)
 {
-	for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++)
-		if (strcmp(repeated[i], line->key) == 0)
-			return true;
-	return unit_value(unit, line->key) == line->value;
+	return STR_IS_IN(line->key, repeated) || unit_value(unit, line->key) == line->value;
 }
 
 static void import_line(struct import *import, const struct unit_line *line)

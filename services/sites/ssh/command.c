@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "services/sites/ssh/uploads.h"
+#include "src/base/str.h"
 #include "src/site/served.h"
 
 /*
@@ -40,10 +41,7 @@ static bool has_value(const char *word)
 					      "--link-dest",  "--copy-dest",   "--compare-dest",
 					      "--files-from"};
 
-	for (size_t i = 0; i < COUNT(options); i++)
-		if (strcmp(word, options[i]) == 0)
-			return true;
-	return false;
+	return STR_IS_IN(word, options);
 }
 
 static struct request read_request(char *const word[])

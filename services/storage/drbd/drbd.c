@@ -29,12 +29,6 @@
 #define RETRY_MS	  100
 #define SAY_AGAIN_MS	  2000 /* two that are equal have agreed long before */
 
-static void pause_ms(long ms)
-{
-	const struct timespec time = {ms / 1000, ms % 1000 * 1000000};
-	nanosleep(&time, NULL);
-}
-
 int drbd_idle(const char *why)
 {
 	struct pollfd stop = {.fd = worker_stop_signals(), .events = POLLIN};
@@ -100,7 +94,7 @@ static int down(void)
 		int rc = subprocess_run(argv);
 		if (rc != CONCURRENT_CHANGE)
 			return rc == 0 ? 0 : -1;
-		pause_ms(RETRY_MS);
+		clock_sleep_ms(RETRY_MS);
 	}
 	log_warnx("take down " DRBD_RESOURCE ": the peer's state kept changing");
 	return -1;
@@ -396,7 +390,7 @@ static int secondary(void)
 	for (int i = 0; i < CHANGE_RETRIES; i++) {
 		if (subprocess_run(argv) == 0)
 			return 0;
-		pause_ms(RETRY_MS);
+		clock_sleep_ms(RETRY_MS);
 	}
 	log_warnx("demote " DRBD_DEVICE ": still refused after %d s",
 		  CHANGE_RETRIES * RETRY_MS / 1000);

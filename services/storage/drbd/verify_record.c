@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "src/base/clock.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
 
@@ -85,12 +85,10 @@ bool verify_record_add(struct verify_record *record, const struct difference *di
 
 const char *verify_record_progress(const struct verify_record *record, char text[VERIFY_TEXT_BYTES])
 {
-	const time_t completed = record->completed;
 	char last[32] = "never";
-	struct tm utc;
 
-	if (completed && gmtime_r(&completed, &utc))
-		strftime(last, sizeof(last), "%F %R UTC", &utc);
+	if (record->completed)
+		clock_utc(last, sizeof(last), "%F %R UTC", record->completed);
 	if (record->begun)
 		snprintf(text, VERIFY_TEXT_BYTES,
 			 "comparing, %" PRIu64 " %% done; last compared: %s",

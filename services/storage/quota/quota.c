@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -19,6 +18,7 @@
 #include "services/storage/quota/table.h"
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
+#include "src/base/str.h"
 #include "src/base/tree.h"
 #include "src/service/notify_message.h"
 #include "src/site/budget.h"
@@ -348,10 +348,9 @@ static void look(const struct cluster *cluster, struct site *site, struct visits
 		metrics_put_site("quota_bytes", share->name, usage.bytes_limit);
 		fprintf(metrics, "# %s %lu\n", share->name, usage.bytes >> 20);
 		update(share, &site[i], &usage, &round.disk);
-		const size_t used = strlen(status);
 		if (site[i].fill != FILL_WELL)
-			snprintf(status + used, sizeof(status) - used, "%s%s: %s", used ? ", " : "",
-				 share->name, words[site[i].fill]);
+			str_append(status, sizeof(status), "%s%s: %s", *status ? ", " : "",
+				   share->name, words[site[i].fill]);
 		add_alarms(share, &site[i]);
 	}
 	if (!table || fclose(table) != 0 || rename(TABLE_FILE ".new", TABLE_FILE) < 0)

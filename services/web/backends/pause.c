@@ -1,8 +1,8 @@
 /* Worker `@pause MILLISECONDS`: does nothing for so long. */
 #include <stdlib.h>
-#include <time.h>
 
 #include "services/web/backends/feature.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/worker/worker.h"
 
@@ -15,7 +15,6 @@ int pause_worker(int argc, char **argv)
 		log_warnx("expected MILLISECONDS");
 		return 2;
 	}
-	const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
-	nanosleep(&time, NULL);
+	clock_sleep_ms((uint64_t)ms);
 	return 0;
 }

@@ -1,30 +1,19 @@
 #include "services/web/certificates/outlook.h"
 
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "services/web/certificates/feature.h"
 #include "services/web/lighttpd/feature.h"
+#include "src/base/str.h"
 #include "src/worker/alarms.h"
 #include "src/worker/worker.h"
 
 #define WARN_S	  (14 * DAY_S)
 #define NAMED_MAX 3 /* host names in one problem */
 
-__attribute__((format(printf, 3, 4))) static void append(char *text, size_t bytes, const char *fmt,
-							 ...)
-{
-	const size_t used = strlen(text);
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text + used, bytes - used, fmt, ap);
-	va_end(ap);
-}
-
-#define APPEND(text, ...) append(text, sizeof(text), __VA_ARGS__)
+#define APPEND(text, ...) str_append(text, sizeof(text), __VA_ARGS__)
 
 /* Whether the site has not moved here yet, or has left. */
 static bool is_away(const struct site_state *site)

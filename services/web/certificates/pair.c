@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/subprocess.h"
@@ -208,9 +209,5 @@ char *pair_make_account_key(struct arena *arena)
 
 const char *pair_day(time_t time, char day[16])
 {
-	struct tm tm;
-
-	gmtime_r(&time, &tm);
-	strftime(day, 16, "%Y-%m-%d", &tm);
-	return day;
+	return clock_utc(day, 16, "%F", time);
 }

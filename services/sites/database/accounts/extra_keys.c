@@ -30,14 +30,6 @@ static bool check_name(const struct place *place, const char *name)
 			      EXTRA_NAME_MAX);
 }
 
-static bool is_among(const struct words *words, const char *name)
-{
-	for (size_t i = 0; i < words->count; i++)
-		if (strcmp(words->word[i], name) == 0)
-			return true;
-	return false;
-}
-
 bool extra_set_databases(struct parser *parser, const struct place *place, const char *value)
 {
 	struct words words, *all = &database_site(parser_site(parser))->extra;
@@ -97,7 +89,7 @@ static void check_users(struct parser *parser, const struct database_site *site)
 		if (site->extra.count == 0)
 			place_wrong(&place, "found no key `databases` in this site");
 		for (size_t i = 0; i < user->databases.count; i++)
-			if (!is_among(&site->extra, user->databases.word[i]))
+			if (!words_have(&site->extra, user->databases.word[i]))
 				place_expected(&place, user->databases.word[i],
 					       "one of the site's `databases`");
 	}

@@ -10,6 +10,7 @@
 
 #include "services/sites/database/dumps/dump_filter.h"
 #include "services/sites/database/dumps/facts.h"
+#include "src/base/clock.h"
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
@@ -92,9 +93,8 @@ time_t copy_keep(const struct database *database, const char *folder, const char
 	const time_t last = copy_find(folder, site, suffix, COPY_LATEST, path);
 	const time_t now = time(NULL) > last ? time(NULL) : last + 1;
 	char stamp[32], draft[PATH_MAX + 8], parent[PATH_MAX];
-	struct tm utc;
 
-	strftime(stamp, sizeof(stamp), STAMP, gmtime_r(&now, &utc));
+	clock_utc(stamp, sizeof(stamp), STAMP, now);
 	snprintf(path, PATH_MAX, "%s/%s.%s.%d%s", folder, site, stamp, (int)getpid(), suffix);
 	snprintf(draft, sizeof(draft), "%s.new", path);
 	snprintf(parent, sizeof(parent), "%s/..", folder); /* the folder may be new */

@@ -11,6 +11,7 @@
 #include "services/sites/database/dumps/dump_snapshot.h"
 #include "services/sites/database/name_set.h"
 #include "src/base/buffer.h"
+#include "src/base/clock.h"
 #include "src/base/log.h"
 
 #define NAMED_COLUMNS_MAX 10
@@ -46,15 +47,13 @@ static void write_header(const struct database *database, FILE *to)
 
 static void write_footer(FILE *to)
 {
-	const time_t now = time(nullptr);
 	char text[32];
-	struct tm utc;
 
 	putc('\n', to);
 	for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
 		fprintf(to, "/*%s SET %s=@OLD_%s */;\n", settings[i].servers, settings[i].name,
 			settings[i].name);
-	strftime(text, sizeof(text), "%F %T", gmtime_r(&now, &utc));
+	clock_utc(text, sizeof(text), "%F %T", time(nullptr));
 	fprintf(to, "\n-- Dump completed on %s\n", text);
 }
 

@@ -13,6 +13,7 @@
 #include "services/sites/database/dumps/copy.h"
 #include "services/sites/database/dumps/dump.h"
 #include "services/sites/database/dumps/dump_filter.h"
+#include "src/base/clock.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -29,11 +30,7 @@
 /* The file of the last night. */
 static void name_of(time_t now, char name[NAME_MAX])
 {
-	const time_t night = now - NIGHT_S;
-	struct tm day;
-
-	gmtime_r(&night, &day);
-	strftime(name, NAME_MAX, "%Y-%m-%d" DUMP_SUFFIX, &day);
+	clock_utc(name, NAME_MAX, "%F" DUMP_SUFFIX, now - NIGHT_S);
 }
 
 time_t dump_folder_until_night(time_t now)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "src/base/clock.h"
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
@@ -45,11 +46,9 @@ static int descend(int parent, const char *name)
 
 static int create_kept(const char *directory, const char *folder)
 {
-	const time_t now = time(NULL);
 	char stamp[32];
-	struct tm utc;
 
-	strftime(stamp, sizeof(stamp), STAMP, gmtime_r(&now, &utc));
+	clock_utc(stamp, sizeof(stamp), STAMP, time(NULL));
 	return descend(descend(descend(tree_open(AT_FDCWD, directory), "damaged"), stamp), folder);
 }
 
