@@ -3,11 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/log.h"
 #include "src/base/socket.h"
 
 int socket_connect(const char *path)
@@ -40,6 +42,35 @@ int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s)
 		return fd;
 	close(fd);
 	return -1;
+}
+
+int socket_listen_tcp(in_addr_t address, uint16_t port, int backlog)
+{
+	const struct sockaddr_in here = {
+		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = address};
+	const int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+	    bind(fd, (const struct sockaddr *)&here, sizeof(here)) == 0 && listen(fd, backlog) == 0)
+		return fd;
+	return fd_close(fd, -1);
+}
+
+int socket_listen_private(const char *path, int type, int backlog)
+{
+	struct sockaddr_un here = {.sun_family = AF_UNIX};
+	const int fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	snprintf(here.sun_path, sizeof(here.sun_path), "%s", path);
+	unlink(here.sun_path);
+	const mode_t mask = umask(0177);
+	const bool listens = fd >= 0 &&
+			     bind(fd, (const struct sockaddr *)&here, sizeof(here)) == 0 &&
+			     listen(fd, backlog) == 0;
+	umask(mask);
+	if (!listens)
+		log_warn("listen on %s", path);
+	return listens ? fd : fd_close(fd, -1);
 }
 
 int socket_reserved(in_addr_t from, int flags)

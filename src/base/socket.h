@@ -11,6 +11,10 @@
 [[nodiscard]] int socket_connect(const char *path);
 /* A blocking TCP connection on which no call waits longer than `timeout_s`. -1 with errno. */
 [[nodiscard]] int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s);
+/* A listening TCP socket that never blocks. -1 with errno. */
+[[nodiscard]] int socket_listen_tcp(in_addr_t address, uint16_t port, int backlog);
+/* The same at a path, for its owner alone; it replaces what is there. -1 with a message. */
+[[nodiscard]] int socket_listen_private(const char *path, int type, int backlog);
 /* A TCP socket at the address `from`, with a port below 1024: by that others know that it is root's.
  * `flags`: of socket(2). -1 with errno. */
 [[nodiscard]] int socket_reserved(in_addr_t from, int flags);

@@ -5,16 +5,15 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
-#include "src/base/small_file.h"
 #include "src/init/instance.h"
 #include "src/init/ready.h"
+#include "src/kernel/process_stat.h"
 #include "src/process/sweep.h"
 
 #define ANCESTORS_MAX 64 /* looked at; who has more is nobody's descendant */
@@ -31,19 +30,6 @@ void main_process_init(struct instance *instance)
 	instance->candidate_fd = -1;
 }
 
-/* 0: no such process, or nobody can tell. stat(5) of /proc says it without touching the memory of
- * the process, so nobody can make us wait here. */
-static pid_t parent_of(pid_t pid)
-{
-	char path[32], text[512];
-	int parent;
-
-	snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	const char *after = strrchr(text, ')'); /* the name may hold anything */
-	return after && sscanf(after + 1, " %*c %d", &parent) == 1 ? parent : 0;
-}
-
 static bool is_command_of(const struct instance *instance, pid_t pid)
 {
 	return pid == instance->pid || (pid == instance->leader && !instance->leader_reaped);
@@ -55,7 +41,7 @@ struct instance *main_process_owner(const struct supervisor *sv, pid_t pid)
 		for (size_t k = 0; k < sv->count; k++)
 			if (sv->instance[k]->cgroup_fd < 0 && is_command_of(sv->instance[k], pid))
 				return sv->instance[k];
-		pid = parent_of(pid);
+		pid = process_stat_read(pid).parent;
 	}
 	return NULL;
 }
@@ -100,7 +86,7 @@ static const char *recognize(struct instance *instance, pid_t pid, int pidfd)
 bool main_process_is_below_us(pid_t pid)
 {
 	for (int i = 0; i < ANCESTORS_MAX && pid > 1 && pid != getpid(); i++)
-		pid = parent_of(pid);
+		pid = process_stat_read(pid).parent;
 	return pid == getpid();
 }
 
@@ -160,7 +146,7 @@ const char *main_process_adopt(struct instance *instance, pid_t pid)
 			       ? "cannot be held for want of descriptors"
 			       : "is no process of it";
 	const char *why = not_its_own(instance, pid, pidfd);
-	if (!why && pidfd < 0 && parent_of(pid) != getpid())
+	if (!why && pidfd < 0 && process_stat_read(pid).parent != getpid())
 		why = "cannot be watched: this kernel has no pidfds";
 	if (!why)
 		return hand_over(instance, pid, pidfd);

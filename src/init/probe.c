@@ -13,6 +13,7 @@
 #include "src/init/filters.h"
 #include "src/init/notify.h"
 #include "src/init/supervise.h"
+#include "src/kernel/process_stat.h"
 #include "src/process/cgroup.h"
 
 /* Between two tries of a readiness command, doubled each time. */
@@ -412,12 +413,7 @@ bool probe_reaped(struct instance *instance, pid_t pid, int status)
  * answer. Started anew it would wait again. */
 static bool waits_for_a_disk(const struct instance *instance)
 {
-	char path[32], text[128];
-
-	snprintf(path, sizeof(path), "/proc/%d/stat", (int)instance->pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	const char *state = strrchr(text, ')'); /* the name before it may hold anything */
-	return state && strncmp(state, ") D", 3) == 0;
+	return process_stat_read(instance->pid).state == 'D';
 }
 
 /* Waiting behind its own children is no excuse: a fork bomb would never time out. */

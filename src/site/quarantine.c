@@ -4,18 +4,16 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/run_directory.h"
 #include "src/config/config.h"
 
 /* In the one directory that every worker may read. */
 static const char *path_of(const char *site, char path[PATH_MAX])
 {
-	const char *run = getenv("SUPERVISOR_RUN");
-
-	snprintf(path, PATH_MAX, "%s/" CLUSTER_COPY "/quarantined@%s", run ? run : "", site);
+	snprintf(path, PATH_MAX, "%s/" CLUSTER_COPY "/quarantined@%s", run_directory(), site);
 	return path;
 }
 

@@ -8,15 +8,15 @@
 
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/run_directory.h"
 #include "src/config/config.h"
 
 /* In the one directory that every worker may read, whatever paths its file names. */
 static int open_mark(const char *address, int flags)
 {
-	const char *run = getenv("SUPERVISOR_RUN");
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/serving@%s", run ? run : "", address);
+	snprintf(path, sizeof(path), "%s/" CLUSTER_COPY "/serving@%s", run_directory(), address);
 	return open(path, flags | O_CLOEXEC, 0600);
 }
 

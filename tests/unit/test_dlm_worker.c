@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -21,6 +22,7 @@ static int save_result;
 #define saved_write(message)	       (save_result)
 #define link_show(link, name, machine) exit(SHOWN)
 #include "services/storage/dlm/dlm.c"
+#include "src/base/run_directory.h"
 
 static char directory[] = "/tmp/test-dlm-worker-XXXXXX";
 
@@ -32,10 +34,10 @@ static int set_up(void **state)
 
 static int tear_down(void **state)
 {
-	char path[128];
+	char path[PATH_MAX];
 
 	(void)state;
-	unlink(fence_socket_path(path, sizeof(path)));
+	unlink(run_path(path, FENCE_SOCKET_NAME));
 	return rmdir(directory);
 }
 
@@ -78,7 +80,7 @@ static void who_was_excluded_asks_for_a_reset(void **state)
 	struct fence_question question = {0};
 
 	assert_int_equal(end_of(CONTROL_EXCLUDED, CONTROL_SHOW), 1); /* nobody listens yet */
-	fence_socket_path(at.sun_path, sizeof(at.sun_path));
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/" FENCE_SOCKET_NAME, directory);
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
 	assert_int_equal(listen(fd, 1), 0);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "src/base/run_directory.h"
 #include "src/cluster/state.h"
 
 static int channel[2];
@@ -107,10 +108,10 @@ static int tear_down_each(void **state)
 
 static int tear_down(void **state)
 {
-	char path[64];
+	char path[PATH_MAX];
 
 	(void)state;
-	unlink(fence_socket_path(path, sizeof(path)));
+	unlink(run_path(path, FENCE_SOCKET_NAME));
 	return rmdir(directory);
 }
 

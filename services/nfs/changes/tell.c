@@ -16,6 +16,7 @@
 #include "services/nfs/changes/changes.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/socket.h"
 #include "src/config/cluster.h"
 #include "src/worker/worker.h"
 
@@ -298,16 +299,9 @@ static void welcome(struct teller *t)
 
 static void listen_here(struct teller *t)
 {
-	const struct sockaddr_in here = {.sin_family = AF_INET,
-					 .sin_addr = t->context.self->address.address,
-					 .sin_port = htons(CHANGES_PORT)};
-	const int on = 1;
-
-	t->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (t->listener < 0 ||
-	    setsockopt(t->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
-	    bind(t->listener, (const struct sockaddr *)&here, sizeof(here)) < 0 ||
-	    listen(t->listener, CLIENTS_MAX) < 0)
+	t->listener = socket_listen_tcp(t->context.self->address.address.s_addr, CHANGES_PORT,
+					CLIENTS_MAX);
+	if (t->listener < 0)
 		fatal("listen at port %d", CHANGES_PORT);
 }
 

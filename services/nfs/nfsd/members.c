@@ -2,13 +2,13 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/run_directory.h"
 #include "src/control/protocol.h"
 
 #define CONNECT_SECONDS 1 /* it may be busy; then nobody is known to be dead */
@@ -17,11 +17,9 @@ int members_watch(void)
 {
 	const struct control_request request = {.magic = CONTROL_MAGIC, .verb = CONTROL_WATCH};
 	const struct timeval limit = {.tv_sec = CONNECT_SECONDS};
-	const char *run = getenv("SUPERVISOR_RUN");
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/control",
-		 run && *run ? run : "/run/supervisor");
+	snprintf(address.sun_path, sizeof(address.sun_path), "%s/control", run_directory());
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
 	if (fd < 0) {
 		log_warn("socket");

@@ -11,6 +11,7 @@
 
 #include "src/base/bytes.h"
 #include "src/base/log.h"
+#include "src/base/socket.h"
 #include "src/base/subprocess.h"
 
 #define PORT	    111
@@ -24,20 +25,11 @@
 
 static int open_listener(void)
 {
-	const struct sockaddr_in local = {.sin_family = AF_INET,
-					  .sin_port = htons(PORT),
-					  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	const int one = 1;
-	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	const int fd = socket_listen_tcp(htonl(INADDR_LOOPBACK), PORT, CLIENTS);
 
-	if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) == 0 &&
-	    bind(fd, (const struct sockaddr *)&local, sizeof(local)) == 0 &&
-	    listen(fd, CLIENTS) == 0)
-		return fd;
-	log_warn("listen on port %d in rpcbind's place", PORT);
-	if (fd >= 0)
-		close(fd);
-	return -1;
+	if (fd < 0)
+		log_warn("listen on port %d in rpcbind's place", PORT);
+	return fd;
 }
 
 bool rpcbind_reply(const uint8_t *question, size_t bytes, uint8_t reply[RPCBIND_REPLY_BYTES])

@@ -2,11 +2,10 @@
 
 #include <fcntl.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/base/run_directory.h"
 #include "src/base/small_file.h"
 #include "src/cluster/fence.h"
 
@@ -16,20 +15,12 @@ struct reach {
 	uint64_t round_ms, unreached;
 };
 
-static const char *reach_path(char path[PATH_MAX])
-{
-	const char *run = getenv("SUPERVISOR_RUN");
-
-	snprintf(path, PATH_MAX, "%s/reach", run ? run : "");
-	return path;
-}
-
 void reach_publish(uint32_t unreached, uint64_t round_ms)
 {
 	const struct reach reach = {round_ms, unreached};
 	char path[PATH_MAX];
 
-	if (replace_file(AT_FDCWD, reach_path(path), &reach, sizeof(reach),
+	if (replace_file(AT_FDCWD, run_path(path, "reach"), &reach, sizeof(reach),
 			 &(struct replace_options){.mode = 0600}) < 0)
 		log_warn("write %s", path);
 }
@@ -39,7 +30,7 @@ uint32_t reach_read(uint64_t since_ms, uint64_t now_ms)
 	struct reach reach;
 	char path[PATH_MAX];
 
-	if (small_file_read_bytes(AT_FDCWD, reach_path(path), &reach, sizeof(reach)) !=
+	if (small_file_read_bytes(AT_FDCWD, run_path(path, "reach"), &reach, sizeof(reach)) !=
 	    sizeof(reach))
 		return 0;
 	if (reach.round_ms < since_ms || reach.round_ms + STALE_MS < now_ms ||

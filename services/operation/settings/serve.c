@@ -8,15 +8,15 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "services/operation/settings/place.h"
 #include "services/operation/settings/settings.h"
 #include "services/operation/settings/store.h"
-#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/run_directory.h"
+#include "src/base/socket.h"
 
 #define LOOK_MS	    2000 /* the other data node may have got new ones */
 #define GREETING_MS 5000
@@ -25,41 +25,17 @@
 static int open_network(const struct settings *settings)
 {
 	const struct cluster_node *self = settings->context.self;
-	const struct sockaddr_in address = {
-		.sin_family = AF_INET,
-		.sin_addr.s_addr =
-			self->endpoint.s_addr ? INADDR_ANY : self->address.address.s_addr,
-		.sin_port = htons(settings->context.cluster->gossip_port)};
-	const int on = 1;
-	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	if (fd < 0)
-		return -1;
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
-	    listen(fd, 64) == 0)
-		return fd;
-	return fd_close(fd, -1);
+	return socket_listen_tcp(self->endpoint.s_addr ? INADDR_ANY : self->address.address.s_addr,
+				 settings->context.cluster->gossip_port, 64);
 }
 
 /* For `supervisor apply`: like the control socket, it is root's alone. */
 static int open_socket(void)
 {
-	const char *run = getenv("SUPERVISOR_RUN");
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	char path[PATH_MAX];
 
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/%s", run ? run : "/run/supervisor",
-		 SETTINGS_SOCKET);
-	unlink(address.sun_path);
-	const mode_t mask = umask(0177);
-	const bool good = fd >= 0 &&
-			  bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
-			  listen(fd, SOMAXCONN) == 0;
-	umask(mask);
-	if (!good)
-		log_warn("listen on %s", address.sun_path);
-	return good ? fd : -1;
+	return socket_listen_private(run_path(path, SETTINGS_SOCKET), SOCK_STREAM, SOMAXCONN);
 }
 
 int serve_open(struct settings *settings)

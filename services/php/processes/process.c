@@ -3,37 +3,23 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "src/base/small_file.h"
+#include "src/kernel/process_stat.h"
 #include "src/worker/text.h"
-
-/* Of /proc/PID/stat, as proc(5) counts them. */
-enum { STATE = 3, PARENT, USER_TIME = 14, SYSTEM_TIME, START_TIME = 22, RESIDENT = 24 };
 
 static bool read_process(pid_t pid, struct process *process)
 {
-	const uint64_t tick_ms = 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
-	uint64_t field[RESIDENT + 1] = {0};
-	char path[32], text[1024];
+	const struct process_stat stat = process_stat_read(pid);
 
-	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	char *at = strrchr(text, ')'); /* the name before it can have any byte */
-	if (!at || strlen(at) < 3)
-		return false;
-	const char state = at[2];
-	at += 3;
-	for (int i = STATE + 1; i <= RESIDENT; i++)
-		field[i] = strtoull(at, &at, 10);
 	*process = (struct process){.pid = pid,
-				    .parent = (pid_t)field[PARENT],
-				    .state = state,
-				    .cpu_ms = (field[USER_TIME] + field[SYSTEM_TIME]) * tick_ms,
-				    .start_ms = field[START_TIME] * tick_ms,
-				    .memory_bytes = field[RESIDENT] * (uint64_t)getpagesize()};
-	return true;
+				    .parent = stat.parent,
+				    .state = stat.state,
+				    .cpu_ms = stat.cpu_ms,
+				    .start_ms = stat.start_ms,
+				    .memory_bytes = stat.resident_pages * (uint64_t)getpagesize()};
+	return stat.state != 0;
 }
 
 struct processes processes_read(struct arena *arena, int cgroup)

@@ -15,6 +15,7 @@
 #include "src/base/buffer.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/base/run_directory.h"
 #include "src/base/small_file.h"
 #include "src/cli/client.h"
 #include "src/config/config.h"
@@ -89,10 +90,8 @@ static void raise_alarms(struct waker *w)
 static const char *list_path(void)
 {
 	static char path[PATH_MAX];
-	const char *run = getenv("SUPERVISOR_RUN");
 
-	snprintf(path, sizeof(path), "%s/" AWAKE_LIST, run ? run : "");
-	return path;
+	return run_path(path, AWAKE_LIST);
 }
 
 /* Those that an earlier process has woken. */

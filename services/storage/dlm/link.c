@@ -13,6 +13,7 @@
 
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
+#include "src/base/socket.h"
 
 static const uint8_t key_context[] = "supervisor dlm link 1";
 
@@ -37,16 +38,8 @@ static struct sockaddr_in address_of(const struct cluster_node *node, uint16_t p
 
 static int open_listener(struct link *link)
 {
-	const struct sockaddr_in address = address_of(link->self, WIRE_PORT);
-	const int on = 1;
-
-	link->listen_fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (link->listen_fd < 0)
-		return -1;
-	setsockopt(link->listen_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	if (bind(link->listen_fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
-		return -1;
-	return listen(link->listen_fd, 4);
+	link->listen_fd = socket_listen_tcp(link->self->address.address.s_addr, WIRE_PORT, 4);
+	return link->listen_fd < 0 ? -1 : 0;
 }
 
 int link_set_keys(struct link *link, const struct cluster_node *peer,

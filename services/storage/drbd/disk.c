@@ -14,6 +14,7 @@
 #include "services/storage/drbd/sizes.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/base/run_directory.h"
 #include "src/base/small_file.h"
 #include "src/base/subprocess.h"
 #include "src/kernel/blank.h"
@@ -82,14 +83,6 @@ static int make_metadata(const char *disk)
  * kernel keeps as it is and nobody else reads; drbdmeta makes 0 of it. It can be reached only while
  * the disk is not attached; a file of this boot says what it was then.
  */
-static char *run_path(char path[PATH_MAX], const char *name)
-{
-	const char *run = getenv("SUPERVISOR_RUN");
-
-	snprintf(path, PATH_MAX, "%s/%s", run && *run ? run : FENCE_RUN_DIRECTORY, name);
-	return path;
-}
-
 static char *term_path(char path[PATH_MAX])
 {
 	return run_path(path, "drbd-term");

@@ -17,7 +17,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -31,7 +30,9 @@
 #include "src/base/descriptor.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
+#include "src/base/run_directory.h"
 #include "src/base/small_file.h"
+#include "src/base/socket.h"
 #include "src/base/subprocess.h"
 #include "src/cluster/words.h"
 #include "src/config/timers.h"
@@ -312,19 +313,11 @@ static void take_client(struct fencer *f)
 
 static int open_socket(struct fencer *f)
 {
-	struct sockaddr_un at = {.sun_family = AF_UNIX};
+	char path[PATH_MAX];
 
-	fence_socket_path(at.sun_path, sizeof(at.sun_path));
-	unlink(at.sun_path);
-	f->listen_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	const mode_t before = umask(0177);
-	const bool listens = f->listen_fd >= 0 &&
-			     bind(f->listen_fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
-			     listen(f->listen_fd, BACKLOG) == 0;
-	umask(before);
-	if (!listens)
-		log_warn("listen on %s", at.sun_path);
-	return listens ? 0 : -1;
+	f->listen_fd =
+		socket_listen_private(run_path(path, FENCE_SOCKET_NAME), SOCK_SEQPACKET, BACKLOG);
+	return f->listen_fd < 0 ? -1 : 0;
 }
 
 /* ---- what the supervising process says ---- */

@@ -2,24 +2,13 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/run_directory.h"
 #include "src/cluster/fence.h"
-
-char *fence_socket_path(char *path, size_t path_bytes)
-{
-	const char *run = getenv("SUPERVISOR_RUN");
-
-	/* The kernel starts DRBD's helper with an environment of its own. */
-	snprintf(path, path_bytes, "%s/" FENCE_SOCKET_NAME,
-		 run && *run ? run : FENCE_RUN_DIRECTORY);
-	return path;
-}
 
 void fence_client_init(struct fence_client *client, enum fence_client_kind kind)
 {
@@ -37,7 +26,7 @@ static bool ask(struct fence_client *client)
 	const struct fence_question question = {FENCE_LOCAL_MAGIC, client->kind};
 	struct sockaddr_un to = {.sun_family = AF_UNIX};
 
-	fence_socket_path(to.sun_path, sizeof(to.sun_path));
+	snprintf(to.sun_path, sizeof(to.sun_path), "%s/" FENCE_SOCKET_NAME, run_directory());
 	client->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (client->fd >= 0 && connect(client->fd, (struct sockaddr *)&to, sizeof(to)) == 0 &&
 	    send(client->fd, &question, sizeof(question), MSG_NOSIGNAL) == sizeof(question))

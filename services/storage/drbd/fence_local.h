@@ -14,8 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FENCE_SOCKET_NAME    "fence" /* in $SUPERVISOR_RUN, else FENCE_RUN_DIRECTORY */
-#define FENCE_RUN_DIRECTORY  "/run/supervisor"
+#define FENCE_SOCKET_NAME    "fence"	 /* in run_directory() */
 #define FENCE_LOCAL_MAGIC    0x666e6c31u /* "fnl1" */
 #define FENCE_LOCAL_RETRY_MS 100
 
@@ -52,9 +51,6 @@ struct fence_client {
 	struct fence_word word;
 	uint64_t retry_at_ms;
 };
-
-/* Into path; returns path. */
-char *fence_socket_path(char *path, size_t path_bytes);
 
 void fence_client_init(struct fence_client *client, enum fence_client_kind kind);
 /* This life of the machine cannot go on: the lock manager of the other data node went on without

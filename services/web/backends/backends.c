@@ -26,6 +26,7 @@
 #include "services/web/backends/turns.h"
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
+#include "src/base/run_directory.h"
 #include "src/cli/client.h"
 #include "src/kernel/bpf.h"
 #include "src/kernel/knock.h"
@@ -257,8 +258,7 @@ static int follow(struct gate *gate, int signals)
 {
 	struct control_record record;
 	size_t told = 0;
-	const char *run = getenv("SUPERVISOR_RUN");
-	int fd = client_watch(run && *run ? run : "/run/supervisor");
+	int fd = client_watch(run_directory());
 
 	if (fd < 0)
 		return 1;

@@ -14,22 +14,22 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/kernel/process_stat.h"
 
-#define NOTE	    "%s/.reload" /* lighttpd's pid, and the time of the signal */
-#define OVERLAP_MS  1000	 /* the copy takes clients while the new lighttpd starts */
-#define FORK_MS	    5000 /* without graceful-restart-bg, an operator's lighttpd never forks */
-#define POLL_MS	    50
-#define COPIES_MAX  5	  /* below pids-max of lighttpd.service; each ends after an hour at most */
-#define GRACE_MS    60000 /* for the requests of the oldest, when its place is needed */
-#define TICK_MS	    10	  /* USER_HZ */
-#define START_FIELD 22	  /* of proc_pid_stat(5) */
+#define NOTE	   "%s/.reload" /* lighttpd's pid, and the time of the signal */
+#define OVERLAP_MS 1000		/* the copy takes clients while the new lighttpd starts */
+#define FORK_MS	   5000 /* without graceful-restart-bg, an operator's lighttpd never forks */
+#define POLL_MS	   50
+#define COPIES_MAX 5	 /* below pids-max of lighttpd.service; each ends after an hour at most */
+#define GRACE_MS   60000 /* for the requests of the oldest, when its place is needed */
+#define TICK_MS	   10	 /* USER_HZ */
 
 struct copies {
 	size_t count;
 	pid_t oldest, youngest; /* 0: there is none */
 };
 
-/* By the clock of start_ms(), and no more precise. */
+/* By the clock of `start_ms` in process_stat.h, and no more precise. */
 static uint64_t now_ms(void)
 {
 	return loop_now_ms() / TICK_MS * TICK_MS;
@@ -42,18 +42,6 @@ static void read_process(pid_t pid, const char *name, char *text, size_t bytes)
 
 	snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
 	small_file_read(AT_FDCWD, path, text, bytes);
-}
-
-/* 0: there is no such process. */
-static uint64_t start_ms(pid_t pid)
-{
-	char text[1024];
-
-	read_process(pid, "stat", text, sizeof(text));
-	const char *at = strrchr(text, ')');
-	for (int field = 2; at && field < START_FIELD; field++)
-		at = strchr(at + 1, ' ');
-	return at ? strtoull(at, NULL, 10) * TICK_MS : 0;
 }
 
 /* `set` begins a line of proc_pid_status(5). */
@@ -91,13 +79,13 @@ bool reload_finish(const char *place)
 	small_file_read(AT_FDCWD, path, note, sizeof(note));
 	if (sscanf(note, "%d %" SCNu64, &server, &told_ms) != 2)
 		return true;
-	const uint64_t server_ms = start_ms(server);
+	const uint64_t server_ms = process_stat_read(server).start_ms;
 	if (server_ms == 0 || server_ms > told_ms)
 		return true; /* it has ended, and another process may have its pid */
 	if (has_usr1(server, "\nShdPnd:"))
 		return false;
 	const pid_t copy = copies_of(server).youngest;
-	const uint64_t copy_ms = start_ms(copy);
+	const uint64_t copy_ms = process_stat_read(copy).start_ms;
 	if (copy_ms < told_ms)
 		return now_ms() >= told_ms + FORK_MS;
 	if (now_ms() < copy_ms + OVERLAP_MS)
@@ -119,7 +107,7 @@ static bool make_room(pid_t server, bool urgent)
 	if (copies.count < COPIES_MAX)
 		return true;
 	kill(server, SIGCHLD); /* it has missed those that ended while it started */
-	if (urgent && now_ms() >= start_ms(copies.oldest) + GRACE_MS &&
+	if (urgent && now_ms() >= process_stat_read(copies.oldest).start_ms + GRACE_MS &&
 	    kill(copies.oldest, SIGTERM) == 0)
 		log_warnx("cutting off the requests that have outlasted %d reloads of lighttpd",
 			  COPIES_MAX);
