@@ -13,6 +13,7 @@
 #include <stdarg.h>
 #include <stdbool.h>
 
+#include "src/base/log.h"
 #include "src/clusterfile/parse.h"
 #include "src/service/gate.h"
 
@@ -21,6 +22,9 @@
 void worker_explains(bool does);
 /* At once: for one that ends another process of its service, whose end is explained by that. */
 void worker_explain(void);
+
+/* Logs what the arguments should be, and is the exit code for that. */
+#define worker_usage(...) (log_warnx(__VA_ARGS__), 2)
 
 #define CLOCK_SET_S 1700000000 /* a machine's clock that shows an earlier time was never set */
 

@@ -16,7 +16,6 @@
 
 #include "services/nfs/changes/feature.h"
 #include "services/web/lighttpd/feature.h"
-#include "src/base/log.h"
 #include "src/worker/worker.h"
 
 bool changes_count(const struct cluster_share *share)
@@ -56,6 +55,5 @@ int changes_worker(int argc, char **argv)
 		return changes_tell(argv[2]);
 	if (strcmp(verb, "hear") == 0)
 		return changes_hear(argv[2]);
-	log_warnx("expected tell DIR or hear DIR");
-	return 2;
+	return worker_usage("expected tell DIR or hear DIR");
 }

@@ -199,10 +199,8 @@ int netns_worker(int argc, char **argv)
 	struct worker_context context;
 
 	if (argc != 3 || (strcmp(argv[1], "up") != 0 && strcmp(argv[1], "down") != 0 &&
-			  strcmp(argv[1], "hide") != 0)) {
-		log_warnx("usage: netns up|down|hide ADDRESS-NAME");
-		return 2;
-	}
+			  strcmp(argv[1], "hide") != 0))
+		return worker_usage("usage: netns up|down|hide ADDRESS-NAME");
 	worker_load_only(&context, NULL);
 	const struct cluster_address *wanted = worker_address(&context, argv[2]);
 	if (wanted == NULL)

@@ -470,10 +470,8 @@ int nfs_clients_worker(int argc, char **argv)
 	char question[NAME_BYTES + 32];
 
 	if (argc < 2 || argc > 3 || data[0] != '/' ||
-	    strlen(data) > DIRECTORY_BYTES - NAME_BYTES - 8) {
-		log_warnx("usage: nfs-clients ADDRESS-NAME [DATA]");
-		return 2;
-	}
+	    strlen(data) > DIRECTORY_BYTES - NAME_BYTES - 8)
+		return worker_usage("usage: nfs-clients ADDRESS-NAME [DATA]");
 	worker_load_only(&context, NULL);
 	if (worker_address(&context, argv[1]) == NULL)
 		return 2;

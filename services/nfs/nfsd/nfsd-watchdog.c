@@ -203,10 +203,9 @@ int nfsd_watchdog_worker(int argc, char **argv)
 	enum stall_verdict reported = STALL_NONE;
 	int64_t seconds = 0;
 
-	if (argc != 2 || !number_in(argv[1], LIMIT_MIN_S, LIMIT_MAX_S, &seconds)) {
-		log_warnx("usage: nfsd-watchdog SECONDS, from %d to %d", LIMIT_MIN_S, LIMIT_MAX_S);
-		return 2;
-	}
+	if (argc != 2 || !number_in(argv[1], LIMIT_MIN_S, LIMIT_MAX_S, &seconds))
+		return worker_usage("usage: nfsd-watchdog SECONDS, from %d to %d", LIMIT_MIN_S,
+				    LIMIT_MAX_S);
 	worker_load_only(&context, NULL);
 	watchdog.page = faults_own_page(&context);
 	watchdog.limit = (unsigned)seconds * 1000 / SAMPLE_MS;

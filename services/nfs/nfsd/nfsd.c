@@ -490,10 +490,8 @@ int nfsd_worker(int argc, char **argv)
 	static struct server server;
 
 	server.members = -1;
-	if (argc < 2 || argc > 3 || (argc == 3 && (argv[2][0] != '/' || strlen(argv[2]) > 255))) {
-		log_warnx("usage: nfsd ADDRESS-NAME [DATA]");
-		return 2;
-	}
+	if (argc < 2 || argc > 3 || (argc == 3 && (argv[2][0] != '/' || strlen(argv[2]) > 255)))
+		return worker_usage("usage: nfsd ADDRESS-NAME [DATA]");
 	worker_load(&context);
 	server.context = &context;
 	server.exports = (struct exports){.cluster = context.cluster,

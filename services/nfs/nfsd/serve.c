@@ -147,10 +147,8 @@ int serve_worker(int argc, char **argv)
 	struct worker_context context;
 	struct place place;
 
-	if (argc != 2) {
-		log_warnx("usage: serve ADDRESS-NAME");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("usage: serve ADDRESS-NAME");
 	worker_load_only(&context, NULL);
 	const struct cluster_address *wanted = worker_address(&context, argv[1]);
 	if (wanted == NULL)

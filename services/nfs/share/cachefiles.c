@@ -222,10 +222,8 @@ int cachefiles_worker(int argc, char **argv)
 	char disk[64];
 	int device = -1, result = 1;
 
-	if (argc > 2 || directory[0] != '/' || strlen(directory) > DIRECTORY_MAX) {
-		log_warnx("usage: cachefiles [DIRECTORY]");
-		return 2;
-	}
+	if (argc > 2 || directory[0] != '/' || strlen(directory) > DIRECTORY_MAX)
+		return worker_usage("usage: cachefiles [DIRECTORY]");
 	worker_load_only(&context, NULL);
 	int signals = worker_stop_signals();
 	if (signals < 0)

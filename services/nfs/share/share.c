@@ -459,19 +459,16 @@ int share_worker(int argc, char **argv)
 	struct worker_context context;
 	const char *base = argc > 2 ? argv[2] : "/srv";
 
-	if (argc < 2 || argc > 3 || base[0] != '/' || strlen(base) > PATH_BYTES - NAME_BYTES - 2) {
-		log_warnx("usage: share NAME [DIRECTORY]");
-		return 2;
-	}
+	if (argc < 2 || argc > 3 || base[0] != '/' || strlen(base) > PATH_BYTES - NAME_BYTES - 2)
+		return worker_usage("usage: share NAME [DIRECTORY]");
 	worker_load_only(&context, argv[1][0] == '.' ? NULL : argv[1]);
 	const struct cluster_share *share =
 		strcmp(argv[1], CERTIFICATES) == 0 ? context.cluster->certificates
 		: strcmp(argv[1], SSH_KEYS) == 0   ? context.cluster->ssh
 						   : cluster_find_share(context.cluster, argv[1]);
-	if (share == NULL || share->address == NULL) {
-		log_warnx("found \"%s\", expected a [site …] of the cluster file", argv[1]);
-		return 2;
-	}
+	if (share == NULL || share->address == NULL)
+		return worker_usage("found \"%s\", expected a [site …] of the cluster file",
+				    argv[1]);
 	return serve(&context, share, base, share->name);
 }
 

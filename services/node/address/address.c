@@ -367,10 +367,8 @@ int address_worker(int argc, char **argv)
 	const char *verb = argc == 3 ? argv[1] : "";
 	const bool holds = strcmp(verb, "hold") == 0;
 
-	if (!holds && strcmp(verb, "del") != 0) {
-		log_warnx("usage: address hold|del NAME");
-		return 2;
-	}
+	if (!holds && strcmp(verb, "del") != 0)
+		return worker_usage("usage: address hold|del NAME");
 	worker_load_only(&context, NULL);
 	const struct cluster_address *wanted = worker_address(&context, argv[2]);
 	if (wanted == NULL)

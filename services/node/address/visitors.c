@@ -665,10 +665,8 @@ int visitors_worker(int argc, char **argv)
 	struct worker_context context;
 
 	(void)argv;
-	if (argc != 1) {
-		log_warnx("usage: visitors");
-		return 2;
-	}
+	if (argc != 1)
+		return worker_usage("usage: visitors");
 	desk.repeat = VISITORS_MAX;
 	worker_load_only(&context, NULL);
 	if (find_all(&desk, &context) < 0 || open_all(&desk, &context) < 0 || give_up_rights() < 0)

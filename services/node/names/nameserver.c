@@ -49,10 +49,8 @@ int nameserver_worker(int argc, char **argv)
 	struct sockaddr_in server = {.sin_family = AF_INET, .sin_port = htons(PORT)};
 	char alarm[120];
 
-	if (argc != 2 || inet_pton(AF_INET, argv[1], &server.sin_addr) != 1) {
-		log_warnx("expected an IPv4 address");
-		return 2;
-	}
+	if (argc != 2 || inet_pton(AF_INET, argv[1], &server.sin_addr) != 1)
+		return worker_usage("expected an IPv4 address");
 	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		fatal("socket");

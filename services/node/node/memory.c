@@ -37,10 +37,8 @@ int memory_worker(int argc, char **argv)
 {
 	uint64_t all = 0, available = 0;
 
-	if (argc != 2) {
-		log_warnx("expected the path of meminfo");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected the path of meminfo");
 	for (unsigned times = 0;; poll(NULL, 0, LOOK_MS)) {
 		if (!meminfo_read(argv[1], &all, &available))
 			fatal("read %s", argv[1]);

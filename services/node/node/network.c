@@ -164,10 +164,8 @@ int network_worker(int argc, char **argv)
 
 	if (argc < 2 || argc > 3 || strlen(interface) >= NETLINK_INTERFACE_NAME_BYTES ||
 	    strchr(interface, '/') != NULL ||
-	    (strcmp(argv[1], "up") != 0 && strcmp(argv[1], "down") != 0)) {
-		log_warnx("usage: network up|down [INTERFACE]");
-		return 2;
-	}
+	    (strcmp(argv[1], "up") != 0 && strcmp(argv[1], "down") != 0))
+		return worker_usage("usage: network up|down [INTERFACE]");
 	worker_load_only(&context, NULL);
 	return argv[1][0] == 'u' ? up(&context, interface) : down(context.self, interface);
 }

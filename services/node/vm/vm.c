@@ -144,10 +144,8 @@ int vm_worker(int argc, char **argv)
 	int ends[2];
 	sigset_t set;
 
-	if (argc != 2) {
-		log_warnx("expected NAME of a virtual machine");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected NAME of a virtual machine");
 	if (read_command(argv[1]) < 0)
 		return 1;
 	sigemptyset(&set);

@@ -539,10 +539,8 @@ static size_t find_ports(char paths[AGENT_PORTS_MAX][PORT_CLASS_PATH_MAX])
 int agent_worker(int argc, char **argv)
 {
 	char paths[AGENT_PORTS_MAX][PORT_CLASS_PATH_MAX];
-	if (argc != 1) {
-		log_warnx("takes no argument, found \"%s\"", argv[1]);
-		return 2;
-	}
+	if (argc != 1)
+		return worker_usage("takes no argument, found \"%s\"", argv[1]);
 	signal(SIGPIPE, SIG_IGN);
 	size_t count = find_ports(paths);
 	if (count == 0) {

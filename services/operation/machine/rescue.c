@@ -16,6 +16,7 @@
 #include "src/clusterfile/current.h"
 #include "src/clusterfile/parse.h"
 #include "src/syntax/file.h"
+#include "src/worker/worker.h"
 
 struct found {
 	struct tar_file cluster_file, node_file;
@@ -69,10 +70,8 @@ int rescue_worker(int argc, char **argv)
 {
 	const bool writes = argc == 3 && strcmp(argv[1], "write") == 0;
 
-	if (!writes && (argc != 2 || strcmp(argv[1], "read") != 0)) {
-		log_warnx("expected `read` or `write FILE`");
-		return 2;
-	}
+	if (!writes && (argc != 2 || strcmp(argv[1], "read") != 0))
+		return worker_usage("expected `read` or `write FILE`");
 	const int disk = disk_open_system();
 	if (sodium_init() < 0 || disk < 0)
 		fatalx("expected exactly one system disk of a node on this machine");

@@ -23,6 +23,7 @@
 #include "src/kernel/kernel_file.h"
 #include "src/machine/finish.h"
 #include "src/syntax/file.h"
+#include "src/worker/worker.h"
 
 #define CARD_DRIVER "/sys/bus/virtio/drivers/virtio_net"
 
@@ -97,10 +98,8 @@ int take_over_worker(int argc, char **argv)
 {
 	if (argc == 3 && strcmp(argv[1], "load") == 0)
 		return load(argv[2]);
-	if (argc != 2 || strcmp(argv[1], "boot") != 0) {
-		log_warnx("expected `load COMMAND-LINE` or `boot`");
-		return 2;
-	}
+	if (argc != 2 || strcmp(argv[1], "boot") != 0)
+		return worker_usage("expected `load COMMAND-LINE` or `boot`");
 	if (!finish_can_kexec())
 		fatalx("no kernel is loaded");
 	sync();

@@ -56,10 +56,8 @@ int history_worker(int argc, char **argv)
 	struct worker_context context;
 	bool stored = false;
 
-	if (argc != 2) {
-		log_warnx("expected DIRECTORY");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected DIRECTORY");
 	worker_load_only(&context, NULL);
 	const int signals = worker_stop_signals();
 	/* The service file cannot name a directory that does not exist yet. */

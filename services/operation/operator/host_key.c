@@ -130,10 +130,8 @@ int operator_host_key_worker(int argc, char **argv)
 	struct host_key key;
 	struct blob blob = {0};
 
-	if (argc != 2) {
-		log_warnx("expected FILE");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected FILE");
 	worker_load_identity(&identity);
 	derive(&key, identity.secret_key);
 	explicit_bzero(&identity, sizeof(identity));

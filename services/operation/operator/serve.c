@@ -254,10 +254,8 @@ int operator_worker(int argc, char **argv)
 {
 	int64_t port = 0;
 
-	if (argc != 2 || !number_in(argv[1], 1, UINT16_MAX, &port)) {
-		log_warnx("expected the PORT of sshd");
-		return 2;
-	}
+	if (argc != 2 || !number_in(argv[1], 1, UINT16_MAX, &port))
+		return worker_usage("expected the PORT of sshd");
 	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
 	memcpy(&sshd.address, &any, sizeof(any));
 	sigaction(SIGTERM, &(struct sigaction){.sa_handler = stop_later}, NULL);

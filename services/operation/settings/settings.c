@@ -164,10 +164,8 @@ int settings_worker(int argc, char **argv)
 	struct node_identity identity;
 	const char *directory = getenv("SUPERVISOR_CONFIG");
 
-	if (argc > 2 || (argc == 2 && argv[1][0] != '/')) {
-		log_warnx("expected the directory of the store, or nothing");
-		return 2;
-	}
+	if (argc > 2 || (argc == 2 && argv[1][0] != '/'))
+		return worker_usage("expected the directory of the store, or nothing");
 	const int signals = worker_signals();
 	if (signals < 0 || sodium_init() < 0)
 		fatal("begin");

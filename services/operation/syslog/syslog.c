@@ -159,10 +159,8 @@ int syslog_worker(int argc, char **argv)
 	const char *run = getenv("SUPERVISOR_RUN");
 
 	forwarder.node = getenv("SUPERVISOR_NODE");
-	if (argc != 3 || !run || !forwarder.node) {
-		log_warnx("expected HOST PORT");
-		return 2;
-	}
+	if (argc != 3 || !run || !forwarder.node)
+		return worker_usage("expected HOST PORT");
 	if (chdir(run) < 0 || !(forwarder.logs = opendir("log")))
 		fatal("open %s/log", run);
 	for (uint64_t good_ms = loop_now_ms();; poll(NULL, 0, RETRY_MS)) {

@@ -120,10 +120,8 @@ int updates_worker(int argc, char **argv)
 	static struct packages packages;
 	char path[PATH_MAX], unfit[64];
 
-	if (argc != 3) {
-		log_warnx("usage: updates PACKAGES URL");
-		return 2;
-	}
+	if (argc != 3)
+		return worker_usage("usage: updates PACKAGES URL");
 	if (access(argv[1], F_OK) < 0)
 		return EX_UNAVAILABLE;
 	FILE *file = fopen(argv[1], "re");

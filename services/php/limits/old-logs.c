@@ -61,10 +61,8 @@ int old_logs_worker(int argc, char **argv)
 {
 	struct worker_context context;
 
-	if (argc != 2) {
-		log_warnx("expected DIRECTORY");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected DIRECTORY");
 	const int signals = worker_signals();
 	if (signals < 0)
 		return 1;

@@ -381,10 +381,8 @@ int site_limits_worker(int argc, char **argv)
 	struct sites *before = &readings[0], *now = &readings[1];
 	struct node node = {.meters = {-1, -1, -1}, .reload_signal = worker_reload_signal()};
 
-	if (argc != 2 || strcmp(argv[1], "meters") != 0) {
-		log_warnx("usage: site-limits meters");
-		return 2;
-	}
+	if (argc != 2 || strcmp(argv[1], "meters") != 0)
+		return worker_usage("usage: site-limits meters");
 	open_tree(&node);
 	const bool complete = start_meters(&node);
 	read_sites(&node, NULL, before);

@@ -70,10 +70,9 @@ int warm_up_worker(int argc, char **argv)
 		argv++;
 	}
 	if (argc < PAGES || inet_pton(AF_INET, argv[ADDRESS], &workers.sin_addr) != 1 ||
-	    !number_in(argv[PORT], 1, UINT16_MAX, &port)) {
-		log_warnx("usage: warm-up [" EVERY "SECONDS] ADDRESS PORT HOST ROOT PAGE…");
-		return 2;
-	}
+	    !number_in(argv[PORT], 1, UINT16_MAX, &port))
+		return worker_usage("usage: warm-up [" EVERY
+				    "SECONDS] ADDRESS PORT HOST ROOT PAGE…");
 	workers.sin_port = htons((uint16_t)port);
 	signal(SIGALRM, give_up);
 	do {

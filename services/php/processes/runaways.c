@@ -149,10 +149,8 @@ int runaways_worker(int argc, char **argv)
 	int64_t seconds = 0;
 	const int reload = worker_reload_signal(), tree = cgroup_open_parent();
 
-	if (argc != 2 || !number_in(argv[1], 1, 86400, &seconds)) {
-		log_warnx("expected SECONDS");
-		return 2;
-	}
+	if (argc != 2 || !number_in(argv[1], 1, 86400, &seconds))
+		return worker_usage("expected SECONDS");
 	worker_load(&watch.context);
 	worker_ready();
 	for (;;) {

@@ -20,6 +20,7 @@
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
 #include "src/worker/handover.h"
+#include "src/worker/worker.h"
 
 #define CLIENTS_MAX 8
 #define LOOK_MS	    500 /* SIGCHLD usually ends the wait sooner */
@@ -144,10 +145,8 @@ static int serve(void *arguments, int fd, size_t others)
 
 int command_worker(int argc, char **argv)
 {
-	if (argc < 3) {
-		log_warnx("expected DIRECTORY PHP [OPTION…]");
-		return 2;
-	}
+	if (argc < 3)
+		return worker_usage("expected DIRECTORY PHP [OPTION…]");
 	site_mode_restore(argv[1]);
 	if (chdir(argv[1]) < 0)
 		fatal("change to %s", argv[1]);

@@ -266,10 +266,8 @@ int cron_worker(int argc, char **argv)
 {
 	static struct site site;
 
-	if (!read_arguments(&site, argc, argv)) {
-		log_warnx("expected DIRECTORY TASK… -- PHP [ARG…]");
-		return 2;
-	}
+	if (!read_arguments(&site, argc, argv))
+		return worker_usage("expected DIRECTORY TASK… -- PHP [ARG…]");
 	const int signals = worker_stop_signals();
 	if (signals < 0)
 		return 1;

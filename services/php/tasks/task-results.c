@@ -15,7 +15,6 @@
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/results.h"
-#include "src/base/log.h"
 #include "src/site/quarantine.h"
 #include "src/site/serving.h"
 #include "src/syntax/moment.h"
@@ -191,10 +190,8 @@ int task_results_worker(int argc, char **argv)
 	static struct watcher w;
 	const int reload = worker_reload_signal();
 
-	if (argc != 2) {
-		log_warnx("expected DIRECTORY");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected DIRECTORY");
 	w.directory = argv[1];
 	worker_load(&w.context);
 	load_sites(&w, NULL);

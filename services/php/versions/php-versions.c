@@ -165,10 +165,8 @@ int php_versions_worker(int argc, char **argv)
 {
 	static struct worker_context context;
 
-	if (argc != 2) {
-		log_warnx("usage: php-versions DIRECTORY");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("usage: php-versions DIRECTORY");
 	if (access(IMAGE_PARTS, F_OK) < 0)
 		return 69;
 	struct pollfd signals = {.fd = worker_signals(), .events = POLLIN};

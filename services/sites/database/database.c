@@ -92,10 +92,8 @@ static int place(const char *directory, const char *user)
 {
 	int64_t uid;
 
-	if (!number_in(user, 1, INT32_MAX, &uid)) {
-		log_warnx("place: found \"%s\", expected the number of a user", user);
-		return 2;
-	}
+	if (!number_in(user, 1, INT32_MAX, &uid))
+		return worker_usage("place: found \"%s\", expected the number of a user", user);
 	if (access(SERVER, X_OK) < 0) {
 		log_warnx("this image has no " SERVER ": bake it with --with mariadb");
 		return 1;
@@ -280,10 +278,9 @@ static int tend_sites(char **word, int count)
 	accounts.portable = strcmp(word[0], "--portable-names") == 0;
 	word += accounts.portable;
 	count -= accounts.portable;
-	if (count < 2 || count - 2 > CLUSTER_SHARES_MAX) {
-		log_warnx("tend: expected SOCKET, DATA and at most %d sites", CLUSTER_SHARES_MAX);
-		return 2;
-	}
+	if (count < 2 || count - 2 > CLUSTER_SHARES_MAX)
+		return worker_usage("tend: expected SOCKET, DATA and at most %d sites",
+				    CLUSTER_SHARES_MAX);
 	accounts.site = (const char *const *)word + 2;
 	accounts.count = (size_t)count - 2;
 	return tend(word[0], word[1], &accounts) < 0;

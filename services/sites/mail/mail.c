@@ -558,10 +558,8 @@ int mail_worker(int argc, char **argv)
 	static struct mailer mailer;
 	struct worker_context context;
 
-	if (argc != 2 || argv[1][0] != '/') {
-		log_warnx("expected DIRECTORY");
-		return 2;
-	}
+	if (argc != 2 || argv[1][0] != '/')
+		return worker_usage("expected DIRECTORY");
 	worker_load(&context);
 	take_sites(&mailer, context.cluster);
 	if (!mail_relay(mailer.cluster)->url) {

@@ -209,10 +209,8 @@ int old_sessions_worker(int argc, char **argv)
 	static struct site_plan plan[CLUSTER_SHARES_MAX];
 	struct worker_context context;
 
-	if (argc != 2 || argv[1][0] != '/') {
-		log_warnx("expected DIRECTORY");
-		return 2;
-	}
+	if (argc != 2 || argv[1][0] != '/')
+		return worker_usage("expected DIRECTORY");
 	const int reload = worker_reload_signal();
 	worker_ready();
 	worker_load(&context);

@@ -56,10 +56,8 @@ int share_dirs_worker(int argc, char **argv)
 	int64_t group;
 	bool due;
 
-	if (argc != 3 || argv[1][0] != '/' || !number_in(argv[2], 0, INT32_MAX, &group)) {
-		log_warnx("expected DIRECTORY GROUP-ID");
-		return 2;
-	}
+	if (argc != 3 || argv[1][0] != '/' || !number_in(argv[2], 0, INT32_MAX, &group))
+		return worker_usage("expected DIRECTORY GROUP-ID");
 	worker_load(&context);
 	umask(0);
 	int root_fd = open(argv[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -312,10 +312,8 @@ int share_files_worker(int argc, char **argv)
 	struct worker_context context;
 	int64_t group;
 
-	if (argc != 3 || argv[1][0] != '/' || !number_in(argv[2], 0, INT32_MAX, &group)) {
-		log_warnx("expected DIRECTORY GROUP-ID");
-		return 2;
-	}
+	if (argc != 3 || argv[1][0] != '/' || !number_in(argv[2], 0, INT32_MAX, &group))
+		return worker_usage("expected DIRECTORY GROUP-ID");
 	keeper.directory = argv[1];
 	keeper.group = (gid_t)group;
 	umask(0);

@@ -219,10 +219,8 @@ int share_owner_worker(int argc, char **argv)
 	int64_t user, group;
 
 	if (argc != 5 || argv[1][0] != '/' || !number_in(argv[3], 1, INT32_MAX, &user) ||
-	    !number_in(argv[4], 1, INT32_MAX, &group)) {
-		log_warnx("expected DIRECTORY SHARE USER-ID GROUP-ID");
-		return 2;
-	}
+	    !number_in(argv[4], 1, INT32_MAX, &group))
+		return worker_usage("expected DIRECTORY SHARE USER-ID GROUP-ID");
 	worker_load_only(&context, argv[2]);
 	const struct cluster_share *share = cluster_find_share(context.cluster, argv[2]);
 	if (!share)

@@ -108,10 +108,8 @@ int share_owners_worker(int argc, char **argv)
 	struct worker_context context;
 	int64_t group = 0;
 
-	if (argc != 4 || !number_in(argv[3], 1, INT32_MAX, &group)) {
-		log_warnx("expected DIRECTORY MARKS GROUP-ID");
-		return 2;
-	}
+	if (argc != 4 || !number_in(argv[3], 1, INT32_MAX, &group))
+		return worker_usage("expected DIRECTORY MARKS GROUP-ID");
 	const int reload = worker_reload_signal();
 	worker_ready();
 	worker_load(&context);

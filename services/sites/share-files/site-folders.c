@@ -233,10 +233,8 @@ int site_folders_worker(int argc, char **argv)
 	struct worker_context context;
 	int64_t group = 0;
 
-	if (argc != 3 || !number_in(argv[2], 1, INT32_MAX, &group)) {
-		log_warnx("expected DIRECTORY GROUP-ID");
-		return 2;
-	}
+	if (argc != 3 || !number_in(argv[2], 1, INT32_MAX, &group))
+		return worker_usage("expected DIRECTORY GROUP-ID");
 	const int reload = worker_reload_signal();
 	worker_ready();
 	worker_load(&context);

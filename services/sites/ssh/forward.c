@@ -266,11 +266,9 @@ int ssh_forward_worker(int argc, char **argv)
 		f.balancers++;
 	f.nodes = argc - f.balancers - 2;
 	if (f.nodes < 1 || !number_in(f.balancer[f.balancers], 1, 65535, &port) || !given ||
-	    !number_in(given, 1, SOCKETS_MAX, &sockets)) {
-		log_warnx("expected [" BALANCER
-			  "NETWORK]… PORT ADDRESS…, and 1 to 16 sockets to listen on");
-		return 2;
-	}
+	    !number_in(given, 1, SOCKETS_MAX, &sockets))
+		return worker_usage("expected [" BALANCER
+				    "NETWORK]… PORT ADDRESS…, and 1 to 16 sockets to listen on");
 	f.port = (uint16_t)port;
 	f.node = argv + argc - f.nodes;
 	for (int i = 0; i < SOCKETS_MAX + WAITING_MAX; i++)

@@ -17,6 +17,7 @@
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
 #include "src/syntax/values.h"
+#include "src/worker/worker.h"
 
 enum { DOOR = 3, NODES = 4 }; /* the listening sockets */
 
@@ -108,10 +109,8 @@ int site_logs_worker(int argc, char **argv)
 {
 	struct pollfd wait[] = {{DOOR, POLLIN, 0}, {NODES, POLLIN, 0}};
 
-	if (argc < 4) {
-		log_warnx("expected LOGS OWN-ADDRESS ADDRESS…");
-		return 2;
-	}
+	if (argc < 4)
+		return worker_usage("expected LOGS OWN-ADDRESS ADDRESS…");
 	signal(SIGCHLD, SIG_IGN);
 	while (poll(wait, 2, -1) > 0) {
 		struct sockaddr_in from = {0};

@@ -110,10 +110,8 @@ int ssh_worker(int argc, char **argv)
 	const size_t most = most_clients();
 	struct server server = {.connections = {.most = most, .most_of_a_source = most / 2}};
 
-	if (argc != 3) {
-		log_warnx("expected SSHD CONFIG");
-		return 2;
-	}
+	if (argc != 3)
+		return worker_usage("expected SSHD CONFIG");
 	server.sshd = argv[1];
 	server.config = argv[2];
 	close(SOCKET_AGAIN);

@@ -147,10 +147,8 @@ int transfer_worker(int argc, char **argv)
 {
 	struct site site = {0};
 
-	if (argc != 4 || argv[1][0] != '/') {
-		log_warnx("expected DIRECTORY SFTP-SERVER RSYNC");
-		return 2;
-	}
+	if (argc != 4 || argv[1][0] != '/')
+		return worker_usage("expected DIRECTORY SFTP-SERVER RSYNC");
 	site = (struct site){argv[1], strrchr(argv[1], '/') + 1, argv[2], argv[3]};
 	site_mode_restore(site.directory);
 	if (chdir(site.directory) < 0) {

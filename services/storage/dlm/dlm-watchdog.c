@@ -19,7 +19,6 @@
 #include "src/cli/view.h"
 #include "services/storage/drbd/proc.h"
 #include "services/storage/ocfs2/sysfs.h"
-#include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/syntax/values.h"
 #include "src/worker/kernel_watch.h"
@@ -104,10 +103,9 @@ int dlm_watchdog_worker(int argc, char **argv)
 	struct watch watch = {0};
 	int64_t seconds = 0;
 
-	if (argc != 2 || !number_in(argv[1], LIMIT_MIN_S, LIMIT_MAX_S, &seconds)) {
-		log_warnx("usage: dlm-watchdog SECONDS, from %d to %d", LIMIT_MIN_S, LIMIT_MAX_S);
-		return 2;
-	}
+	if (argc != 2 || !number_in(argv[1], LIMIT_MIN_S, LIMIT_MAX_S, &seconds))
+		return worker_usage("usage: dlm-watchdog SECONDS, from %d to %d", LIMIT_MIN_S,
+				    LIMIT_MAX_S);
 	worker_load_only(&context, NULL);
 	struct recovery recovery = {.limit = (unsigned)seconds / SAMPLE_S,
 				    .second = context.peer && context.self->id > context.peer->id};

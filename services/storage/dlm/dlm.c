@@ -383,10 +383,8 @@ int dlm_worker(int argc, char **argv)
 
 	const bool prepares = argc == 2 && strcmp(argv[1], "prepare") == 0;
 
-	if (argc != 1 && !prepares) {
-		log_warnx("expected prepare, or no argument; found \"%s\"", argv[1]);
-		return 2;
-	}
+	if (argc != 1 && !prepares)
+		return worker_usage("expected prepare, or no argument; found \"%s\"", argv[1]);
 	worker_load_only(&dlm.context, NULL);
 	if (prepares)
 		return kernel_prepare(dlm.context.cluster->name) < 0 ? 1 : 0;

@@ -16,7 +16,6 @@
 #include "services/storage/drbd/feature.h"
 #include "services/storage/drbd/partition.h"
 #include "src/base/each.h"
-#include "src/base/log.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	   2000
@@ -77,10 +76,8 @@ int data_health_worker(int argc, char **argv)
 	struct worker_context context;
 	struct patient patient = {.trouble = DATA_WELL};
 
-	if (argc != 2) {
-		log_warnx("usage: data-health DIRECTORY");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("usage: data-health DIRECTORY");
 	worker_load_only(&context, NULL);
 	patient.directory = argv[1];
 	patient.peer = context.peer ? context.peer->name : "no other node";

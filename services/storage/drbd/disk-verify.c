@@ -319,10 +319,8 @@ int disk_verify_worker(int argc, char **argv)
 {
 	static struct verifier v;
 
-	if (argc != 3 || !number_in(argv[2], 1, 366 * DAY_S, &v.interval_s)) {
-		log_warnx("usage: disk-verify FOLDER SECONDS, at most a year");
-		return 2;
-	}
+	if (argc != 3 || !number_in(argv[2], 1, 366 * DAY_S, &v.interval_s))
+		return worker_usage("usage: disk-verify FOLDER SECONDS, at most a year");
 	worker_load_only(&v.context, NULL);
 	if (!v.context.peer || access("/proc/drbd", F_OK) < 0)
 		return drbd_idle("there is no second disk: nothing to compare");

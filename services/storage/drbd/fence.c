@@ -548,10 +548,8 @@ int fence_worker(int argc, char **argv)
 	static struct fencer f;
 	int rc = 0;
 
-	if (argc != 1) {
-		log_warnx("expected no argument, found \"%s\"", argv[1]);
-		return 2;
-	}
+	if (argc != 1)
+		return worker_usage("expected no argument, found \"%s\"", argv[1]);
 	worker_load_only(&f.context, NULL);
 	if (!f.context.peer)
 		return drbd_idle("there is no other data node: nothing to decide");

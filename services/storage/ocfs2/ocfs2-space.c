@@ -57,10 +57,8 @@ int ocfs2_space_worker(int argc, char **argv)
 	const char *reported = alarm_text(false, false);
 	bool enabled = false, was_fragmented = false;
 
-	if (argc != 3) {
-		log_warnx("usage: ocfs2-space DEVICE DIRECTORY");
-		return 2;
-	}
+	if (argc != 3)
+		return worker_usage("usage: ocfs2-space DEVICE DIRECTORY");
 	worker_load_only(&context, NULL);
 	/* The page cache does not show what the peer writes. */
 	const int device = open(argv[1], O_RDONLY | O_DIRECT | O_CLOEXEC);

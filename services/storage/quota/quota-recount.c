@@ -151,10 +151,8 @@ int quota_recount_worker(int argc, char **argv)
 {
 	struct worker_context context;
 
-	if (argc != 3 || (strcmp(argv[1], "now") != 0 && strcmp(argv[1], "watch") != 0)) {
-		log_warnx("usage: quota-recount now|watch DIRECTORY");
-		return 2;
-	}
+	if (argc != 3 || (strcmp(argv[1], "now") != 0 && strcmp(argv[1], "watch") != 0))
+		return worker_usage("usage: quota-recount now|watch DIRECTORY");
 	worker_load(&context);
 	if (strcmp(argv[1], "watch") == 0)
 		watch(&context, argv[2]);

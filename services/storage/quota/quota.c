@@ -398,10 +398,8 @@ int quota_worker(int argc, char **argv)
 	struct worker_context context;
 
 	(void)argv;
-	if (argc != 1) {
-		log_warnx("expected no arguments");
-		return 2;
-	}
+	if (argc != 1)
+		return worker_usage("expected no arguments");
 	const int reload = worker_reload_signal();
 	worker_load(&context);
 	if (limits_turn_on(DRBD_DEVICE) < 0) {

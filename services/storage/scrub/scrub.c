@@ -251,10 +251,8 @@ static bool continue_round(DIR *round)
 
 int scrub_worker(int argc, char **argv)
 {
-	if (argc != 3) {
-		log_warnx("usage: scrub DIRECTORY OWNERS");
-		return 2;
-	}
+	if (argc != 3)
+		return worker_usage("usage: scrub DIRECTORY OWNERS");
 	const int reload = worker_reload_signal();
 	worker_ready();
 	worker_load(&context);

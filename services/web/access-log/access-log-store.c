@@ -218,10 +218,8 @@ int access_log_store_worker(int argc, char **argv)
 	size_t children = 0;
 	uint64_t delete_ms = 0;
 
-	if (argc != 2 || signals < 0 || fcntl(LISTENER, F_SETFL, O_NONBLOCK) < 0) {
-		log_warnx("expected DIRECTORY, and a socket");
-		return 2;
-	}
+	if (argc != 2 || signals < 0 || fcntl(LISTENER, F_SETFL, O_NONBLOCK) < 0)
+		return worker_usage("expected DIRECTORY, and a socket");
 	worker_load(&context);
 	worker_hear_ends();
 	worker_ready();

@@ -285,11 +285,9 @@ int access_log_worker(int argc, char **argv)
 	int64_t port = 0;
 
 	argv = read_arguments(&all, argc, argv, 4);
-	if (!argv || !number_in(argv[3], 1, UINT16_MAX, &port)) {
-		log_warnx("expected [" EVERY "SECONDS] [" STORE
-			  "ADDRESS]… FILE ROOT SCRIPT PORT ADDRESS…");
-		return 2;
-	}
+	if (!argv || !number_in(argv[3], 1, UINT16_MAX, &port))
+		return worker_usage("expected [" EVERY "SECONDS] [" STORE
+				    "ADDRESS]… FILE ROOT SCRIPT PORT ADDRESS…");
 	all.common.port = (uint16_t)port;
 	if (!follow_file(&all, strdup(argv[0]), strdup(argv[1]), 0))
 		return 1;
@@ -302,10 +300,8 @@ int access_logs_worker(int argc, char **argv)
 	const int signals = worker_signals();
 
 	argv = read_arguments(&all, argc, argv, 3);
-	if (!argv) {
-		log_warnx("expected [" EVERY "SECONDS] DIRECTORY SITES SCRIPT ADDRESS…");
-		return 2;
-	}
+	if (!argv)
+		return worker_usage("expected [" EVERY "SECONDS] DIRECTORY SITES SCRIPT ADDRESS…");
 	all.directory = argv[0];
 	all.sites = argv[1];
 	const int changes = watch(&all, all.directory);

@@ -293,10 +293,9 @@ int backends_worker(int argc, char **argv)
 	for (int i = 2; i < argc && gate.ports < GATE_PORTS_MAX; i++)
 		if (parse_port(argv[i], &gate.port[gate.ports]))
 			gate.ports++;
-	if (argc < 2 || gate.ports != (size_t)argc - 2) {
-		log_warnx("usage: backends ROLE [PORT…], at most %d ports", GATE_PORTS_MAX);
-		return 2;
-	}
+	if (argc < 2 || gate.ports != (size_t)argc - 2)
+		return worker_usage("usage: backends ROLE [PORT…], at most %d ports",
+				    GATE_PORTS_MAX);
 	const int signals = worker_signals();
 	if (signals < 0)
 		return 1;

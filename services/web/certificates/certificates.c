@@ -332,10 +332,8 @@ int certificates_worker(int argc, char **argv)
 	const bool alone = argc > 1 && strcmp(argv[1], "alone") == 0;
 
 	if (argc < 3 || argc > 5 || argv[2][0] != '/' || strlen(argv[2]) > PAIR_PATH_BYTES / 2 ||
-	    (!alone && strcmp(argv[1], "shared") != 0)) {
-		log_warnx("expected shared or alone, STORE [AUTHORITY [CONTACT]]");
-		return 2;
-	}
+	    (!alone && strcmp(argv[1], "shared") != 0))
+		return worker_usage("expected shared or alone, STORE [AUTHORITY [CONTACT]]");
 	const int reload = worker_reload_signal();
 	worker_ready();
 	worker_load(&context);

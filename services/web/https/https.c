@@ -392,10 +392,8 @@ int https_worker(int argc, char **argv)
 	char draft[PAIR_PATH_BYTES], conf[PAIR_PATH_BYTES];
 
 	if (argc != 3 || argv[1][0] != '/' || argv[2][0] != '/' ||
-	    strlen(argv[1]) + strlen(argv[2]) > PAIR_PATH_BYTES / 2) {
-		log_warnx("expected STORE PLACE, two directories");
-		return 2;
-	}
+	    strlen(argv[1]) + strlen(argv[2]) > PAIR_PATH_BYTES / 2)
+		return worker_usage("expected STORE PLACE, two directories");
 	https = (struct https){.store = argv[1], .place = argv[2]};
 	worker_load(&https.context);
 	const int signals = worker_signals();

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "services/web/lighttpd/feature.h"
-#include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/service/notify_message.h"
 #include "src/worker/worker.h"
@@ -20,10 +19,8 @@ int one_address_worker(int argc, char **argv)
 {
 	char raised[ALARM_BYTES] = "";
 
-	if (argc != 2) {
-		log_warnx("expected FILE");
-		return 2;
-	}
+	if (argc != 2)
+		return worker_usage("expected FILE");
 	worker_ready();
 	for (;;) {
 		char address[INET6_ADDRSTRLEN] = "", text[ALARM_BYTES] = "";

@@ -170,10 +170,8 @@ int passwords_worker(int argc, char **argv)
 {
 	static struct passwords passwords;
 
-	if (argc != 3 && argc != 4) {
-		log_warnx("expected SHARES PLACE [ACCESS-LOGS]");
-		return 2;
-	}
+	if (argc != 3 && argc != 4)
+		return worker_usage("expected SHARES PLACE [ACCESS-LOGS]");
 	passwords = (struct passwords){
 		.shares = argv[1], .place = argv[2], .logs = argv[3], .fresh = true};
 	const int reload = worker_reload_signal();

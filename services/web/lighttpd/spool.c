@@ -28,6 +28,7 @@
 #include "src/base/socket.h"
 #include "src/syntax/values.h"
 #include "src/worker/clients.h"
+#include "src/worker/worker.h"
 
 #define PORTION_BYTES (1024 * 1024) /* served.lua counts that against `requests` */
 #define TOKEN_BYTES   16
@@ -196,10 +197,8 @@ int spool_worker(int argc, char **argv)
 	char *colon = argc > 4 ? strchr(argv[3], ':') : NULL;
 	int64_t port;
 
-	if (!colon || !number_in(colon + 1, 1, UINT16_MAX, &port)) {
-		log_warnx("usage: spool SITES SCRIPT ADDRESS:PORT PHP-ADDRESS…");
-		return 2;
-	}
+	if (!colon || !number_in(colon + 1, 1, UINT16_MAX, &port))
+		return worker_usage("usage: spool SITES SCRIPT ADDRESS:PORT PHP-ADDRESS…");
 	*colon = '\0';
 	spool.sites = argv[1];
 	spool.script = argv[2];

@@ -244,10 +244,8 @@ int web_limits_worker(int argc, char **argv)
 {
 	static struct reached all[REACHED_MAX];
 
-	if (argc < 2) {
-		log_warnx("expected DIRECTORY PHP-ADDRESS…");
-		return 2;
-	}
+	if (argc < 2)
+		return worker_usage("expected DIRECTORY PHP-ADDRESS…");
 	DIR *directory = opendir(argv[1]);
 	if (!directory)
 		fatal("open %s", argv[1]);

@@ -14,6 +14,7 @@
 #include "src/base/log.h"
 #include "src/clusterfile/sections.h"
 #include "src/syntax/values.h"
+#include "src/worker/worker.h"
 
 /* Only the first binding to an interface needs no privilege, and the socket outlives nginx. */
 static void keep_local_if_inner(int fd)
@@ -38,10 +39,8 @@ static int launch(int argc, char **argv)
 	const char *given = getenv("LISTEN_FDS");
 	int64_t count = 0;
 
-	if (argc < 2 || !given || !number_in(given, 1, 64, &count)) {
-		log_warnx("expected PROGRAM [ARGUMENT…], and sockets");
-		return 2;
-	}
+	if (argc < 2 || !given || !number_in(given, 1, 64, &count))
+		return worker_usage("expected PROGRAM [ARGUMENT…], and sockets");
 	buffer_begin(&list);
 	for (int fd = 3; fd < 3 + count; fd++) {
 		fcntl(fd, F_SETFL, O_NONBLOCK);

@@ -238,10 +238,8 @@ int page_cache_worker(int argc, char **argv)
 	int64_t number = 0;
 
 	if (!port || !inet_aton(strsep(&port, ":"), &s.server) || !port ||
-	    !number_in(port, 1, UINT16_MAX, &number)) {
-		log_warnx("expected PAGES REQUESTS ADDRESS:PORT");
-		return 2;
-	}
+	    !number_in(port, 1, UINT16_MAX, &number))
+		return worker_usage("expected PAGES REQUESTS ADDRESS:PORT");
 	s.port = (uint16_t)number;
 	s.requests = tree_open_path(argv[2]);
 	if (signals < 0 || s.requests < 0 || inotify_add_watch(changes, argv[2], IN_CREATE) < 0 ||

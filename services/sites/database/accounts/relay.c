@@ -13,6 +13,7 @@
 #include "services/sites/database/accounts/translate.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/worker/worker.h"
 
 #define SERVER_PORT 3306
 #define BLOCK_BYTES 65536 /* a larger packet has no name to translate */
@@ -124,10 +125,9 @@ int relay_serve(char **word, size_t count)
 	while (dashes < count && strcmp(word[dashes], "--") != 0)
 		dashes++;
 	if (dashes == count || !t.main_user || !t.main_password || !host ||
-	    inet_pton(AF_INET, host, &server.sin_addr) != 1) {
-		log_warnx("relay: expected SITE USER… -- DATABASE…, and the site's DB_ variables");
-		return 2;
-	}
+	    inet_pton(AF_INET, host, &server.sin_addr) != 1)
+		return worker_usage(
+			"relay: expected SITE USER… -- DATABASE…, and the site's DB_ variables");
 	t.latin1 = strcmp(word[1], RELAY_LATIN1) == 0;
 	t.users = (struct words){word + 1 + t.latin1, dashes - 1 - t.latin1};
 	t.private_databases = (struct words){word + dashes + 1, count - dashes - 1};

@@ -9,6 +9,7 @@
 #include "services/sites/database/dumps/load.h"
 #include "services/sites/database/feature.h"
 #include "src/base/log.h"
+#include "src/worker/worker.h"
 
 int site_database_worker(int argc, char **argv)
 {
@@ -35,12 +36,11 @@ int site_database_worker(int argc, char **argv)
 		else
 			valid = false;
 	}
-	if (!valid || !load_take_back(&request, back, as_of)) {
-		log_warnx("expected `database dump > FILE`, `database load [--force] < FILE` or "
-			  "`database load --back [--as-of=TIME]`, "
-			  "perhaps with the name of an extra database");
-		return 2;
-	}
+	if (!valid || !load_take_back(&request, back, as_of))
+		return worker_usage(
+			"expected `database dump > FILE`, `database load [--force] < FILE` or "
+			"`database load --back [--as-of=TIME]`, "
+			"perhaps with the name of an extra database");
 	if (!request.site || !database->host || !database->name || !database->password) {
 		log_warnx("this site has no database");
 		return 1;
