@@ -2,6 +2,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 ssize_t small_file_fill(int fd, void *buffer, size_t bytes)
@@ -37,4 +41,34 @@ ssize_t small_file_read(int directory, const char *path, char *text, size_t byte
 
 	text[length < 0 ? 0 : length] = '\0';
 	return length;
+}
+
+[[gnu::format(printf, 3, 0)]] static ssize_t
+read_formatted(char *text, size_t bytes, const char *path_format, va_list arguments)
+{
+	char path[PATH_MAX + 1]; /* one that is cut is too long for the kernel */
+
+	vsnprintf(path, sizeof(path), path_format, arguments);
+	return small_file_read(AT_FDCWD, path, text, bytes);
+}
+
+ssize_t small_file_readf(char *text, size_t bytes, const char *path_format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, path_format);
+	const ssize_t length = read_formatted(text, bytes, path_format, arguments);
+	va_end(arguments);
+	return length;
+}
+
+uint64_t small_file_number(const char *path_format, ...)
+{
+	char text[32];
+	va_list arguments;
+
+	va_start(arguments, path_format);
+	read_formatted(text, sizeof(text), path_format, arguments);
+	va_end(arguments);
+	return strtoull(text, nullptr, 10);
 }

@@ -10,10 +10,16 @@
 #ifndef SUPERVISOR_BASE_SMALL_FILE_H
 #define SUPERVISOR_BASE_SMALL_FILE_H
 
+#include <stdint.h>
 #include <sys/types.h>
 
 /* As a string of at most bytes - 1 characters; "" after an error. */
 ssize_t small_file_read(int directory, const char *path, char *text, size_t bytes);
+/* The same with a printf-style path. */
+[[gnu::format(printf, 3, 4)]] ssize_t small_file_readf(char *text, size_t bytes,
+						       const char *path_format, ...);
+/* The decimal number that the file begins with. 0: there is none. */
+[[nodiscard, gnu::format(printf, 1, 2)]] uint64_t small_file_number(const char *path_format, ...);
 [[nodiscard]] ssize_t small_file_read_bytes(int directory, const char *path, void *buffer,
 					    size_t bytes);
 /* From an open descriptor, which stays open. */

@@ -9,10 +9,19 @@
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/log.h"
 
 static bool is_dots(const char *name)
 {
 	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+}
+
+bool tree_make(const char *path, mode_t mode)
+{
+	if (mkdir(path, mode) == 0 || errno == EEXIST)
+		return true;
+	log_warn("make %s", path);
+	return false;
 }
 
 int tree_open(int directory_fd, const char *name)

@@ -10,6 +10,7 @@
 
 #include <dirent.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define TREE_DEPTH_MAX 200
 
@@ -26,6 +27,8 @@ struct tree_count {
  * directory is opened (ENXIO). -1 with errno.
  */
 [[nodiscard]] int tree_open_path(const char *path);
+/* mkdir(2), where one that exists is as good. False with a message. */
+bool tree_make(const char *path, mode_t mode);
 /* Whether there is anything of that name. */
 [[nodiscard]] bool tree_has(int directory_fd, const char *name);
 /*

@@ -12,6 +12,7 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/run_directory.h"
 #include "src/cli/answer.h"
 
 /* The supervising process answers at once; what takes its time are services. */
@@ -343,4 +344,25 @@ const char *client_colour(const char *state)
 const char *client_colour_end(void)
 {
 	return colours() ? "\033[0m" : "";
+}
+
+struct wanted_lease {
+	const char *name;
+	struct control_lease *found;
+};
+
+static void keep_lease(void *owner, const struct control_record *record)
+{
+	const struct wanted_lease *wanted = owner;
+
+	if (record->type == CONTROL_LEASE_RECORD && strcmp(record->lease.name, wanted->name) == 0)
+		*wanted->found = record->lease;
+}
+
+bool client_lease(const char *name, uint32_t within_ms, struct control_lease *lease)
+{
+	*lease = (struct control_lease){0};
+	client_ask(run_directory(), &(struct control_request){.verb = CONTROL_LEASE}, within_ms,
+		   keep_lease, &(struct wanted_lease){name, lease});
+	return lease->name[0] != '\0';
 }

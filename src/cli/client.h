@@ -38,6 +38,9 @@ int client_learn(const struct client_options *options, struct control_request *r
 /* One whole record, waited for: 0. -1 with errno; errno 0: the supervisor hung up. */
 int client_receive(int fd, struct control_record *record);
 
+/* A worker asks for one lease. False, and all zero: no response within that time. */
+bool client_lease(const char *name, uint32_t within_ms, struct control_lease *lease);
+
 /* All records of a short answer, as far as they come within that time. False: not all came.
  * Process 1 does not answer while it loads a configuration. */
 bool client_ask(const char *run_dir, struct control_request *request, uint32_t within_ms,

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "src/compile/load.h"
+#include "src/kernel/kernel_file.h"
 #include "src/process/landlock.h"
 #include "src/process/seccomp.h"
 
@@ -40,12 +41,7 @@ static bool lower_limit(int resource, rlim_t most)
 static bool set_limits(void)
 {
 	/* When the machine runs out of memory, a refused reload is a cheap loss. PHP (500) goes first: it takes a reload to stop a site. */
-	const int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-
-	if (fd >= 0) {
-		(void)!write(fd, "400", 3);
-		close(fd);
-	}
+	kernel_file_write("/proc/self/oom_score_adj", "400");
 /* The sanitizer reserves terabytes of address space. */
 #ifndef __SANITIZE_ADDRESS__
 	if (!lower_limit(RLIMIT_AS, COMPILER_MEMORY_BYTES))

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
@@ -17,6 +16,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
+#include "src/base/tree.h"
 #include "src/init/instance.h"
 #include "src/log/message.h"
 
@@ -174,8 +174,7 @@ static int open_apart(const char *path)
 static void make_directory(const struct instance *log, char *path, size_t path_bytes)
 {
 	snprintf(path, path_bytes, "%s/log", log->supervisor->run_dir);
-	if (mkdir(path, 0755) < 0 && errno != EEXIST)
-		log_warn("make %s", path);
+	tree_make(path, 0755);
 	/* Who cannot give it away cannot change its user either. */
 	if (log->def->has_user && chown(path, log->def->uid, log->def->gid) < 0 &&
 	    !(errno == EPERM && log->def->optional >> OPTIONAL_USER & 1))

@@ -1,7 +1,6 @@
 #include "src/init/probe.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -239,10 +238,9 @@ static void note_timeout_of_check(struct instance *instance)
  * nanoseconds. 0 where the kernel does not count that. */
 static uint64_t waited_for_a_processor_ms(long pid)
 {
-	char path[48], text[96];
+	char text[96];
 
-	snprintf(path, sizeof(path), "/proc/%ld/schedstat", pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	small_file_readf(text, sizeof(text), "/proc/%ld/schedstat", pid);
 	const char *second = strchr(text, ' ');
 	return second ? strtoull(second, NULL, 10) / 1000000 : 0;
 }
@@ -251,11 +249,10 @@ static uint64_t waited_for_a_processor_ms(long pid)
  * that spin on one processor would never run out of time. */
 static uint64_t children_waited_ms(long pid)
 {
-	char path[64], list[96], *end = NULL;
+	char list[96], *end = NULL;
 	uint64_t sum_ms = 0, count = 0;
 
-	snprintf(path, sizeof(path), "/proc/%ld/task/%ld/children", pid, pid);
-	small_file_read(AT_FDCWD, path, list, sizeof(list));
+	small_file_readf(list, sizeof(list), "/proc/%ld/task/%ld/children", pid, pid);
 	for (long child = strtol(list, &end, 10); child > 0 && *end == ' ';
 	     child = strtol(end, &end, 10), count++)
 		sum_ms += waited_for_a_processor_ms(child);

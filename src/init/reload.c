@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <fcntl.h>
 
 #include "src/base/log.h"
 #include "src/init/cluster.h"
@@ -451,12 +450,10 @@ const char *reload_awake(struct supervisor *sv)
 	static char awake[AWAKE_MAX * NAME_BYTES + 1];
 	static struct config_report report;
 	static struct reload_plan plan;
-	char path[PATH_MAX];
 
 	if (sv->goal != GOAL_RUN || !sv->config->cluster)
 		return "this node serves no sites";
-	snprintf(path, sizeof(path), "%s/" AWAKE_LIST, sv->run_dir);
-	small_file_read(AT_FDCWD, path, awake, sizeof(awake));
+	small_file_readf(awake, sizeof(awake), "%s/" AWAKE_LIST, sv->run_dir);
 	sv->source.awake = awake;
 	struct config_source source = sv->source;
 	source.running = sv->config;

@@ -1,6 +1,7 @@
 #include "src/base/clock.h"
 #include "src/base/deadline.h"
 #include "src/base/subprocess.h"
+#include "src/base/tree.h"
 #include "src/init/cluster_copy.h"
 #include "src/init/supervise.h"
 
@@ -11,7 +12,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -102,10 +102,8 @@ static int take_run_directory(struct supervisor *sv)
 		log_warnx("--run=%s is too long for the sockets in it", sv->run_dir);
 		return -1;
 	}
-	if (mkdir(sv->run_dir, 0755) < 0 && errno != EEXIST) {
-		log_warn("make %s", sv->run_dir);
+	if (!tree_make(sv->run_dir, 0755))
 		return -1;
-	}
 	snprintf(path, sizeof(path), "%s/lock", sv->run_dir);
 	sv->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (sv->lock_fd < 0 || lock_patiently(sv->lock_fd) < 0) {

@@ -60,13 +60,12 @@ int disks_find(const char *directory, const char *serial, char name[DISKS_NAME_B
 /* Two partitions of that name are none: either could be the wrong one. */
 static int find_partition(const char *label, char name[DISKS_NAME_BYTES])
 {
-	char path[PATH_MAX], wanted[128], facts[512];
+	char wanted[128], facts[512];
 	int found = 0;
 
 	snprintf(wanted, sizeof(wanted), "\nPARTNAME=%s\n", label);
 	FOR_EACH_ENTRY (entry, opendir("/sys/class/block")) {
-		snprintf(path, sizeof(path), "/sys/class/block/%s/uevent", entry.name);
-		small_file_read(AT_FDCWD, path, facts, sizeof(facts));
+		small_file_readf(facts, sizeof(facts), "/sys/class/block/%s/uevent", entry.name);
 		if (strstr(facts, wanted) && strlen(entry.name) < DISKS_NAME_BYTES) {
 			strcpy(name, entry.name);
 			found++;

@@ -8,22 +8,27 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
+
+int kernel_file_write_at(int directory, const char *path, const char *text)
+{
+	const int fd = openat(directory, path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+	if (fd < 0)
+		return -1;
+	const ssize_t length = (ssize_t)strlen(text);
+	ssize_t n;
+	do
+		n = write(fd, text, (size_t)length);
+	while (n < 0 && errno == EINTR);
+	if (n >= 0 && n != length)
+		errno = EIO;
+	return fd_close(fd, n == length ? 0 : -1);
+}
 
 int kernel_file_write(const char *path, const char *text)
 {
-	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
-	if (fd < 0)
-		return -1;
-	const size_t length = strlen(text);
-	ssize_t n;
-	do
-		n = write(fd, text, length);
-	while (n < 0 && errno == EINTR);
-	int saved = n >= 0 && (size_t)n != length ? EIO : errno;
-	close(fd);
-	errno = saved;
-	return n >= 0 && (size_t)n == length ? 0 : -1;
+	return kernel_file_write_at(AT_FDCWD, path, text);
 }
 
 int kernel_file_writef(const char *text, const char *path_fmt, ...)

@@ -1,14 +1,13 @@
 #include "src/kernel/namespace.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "src/base/log.h"
+#include "src/base/tree.h"
 
 void namespace_mac(struct in_addr address, uint8_t mac[6])
 {
@@ -20,10 +19,8 @@ void namespace_mac(struct in_addr address, uint8_t mac[6])
 /* A new namespace, which this process then is in, held by a bind mount on `path`. */
 static int create(const char *path)
 {
-	if (mkdir(NAMESPACE_DIRECTORY, 0755) < 0 && errno != EEXIST) {
-		log_warn("make directory %s", NAMESPACE_DIRECTORY);
+	if (!tree_make(NAMESPACE_DIRECTORY, 0755))
 		return -1;
-	}
 	int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0444);
 	if (fd < 0) {
 		log_warn("create %s", path);

@@ -1,7 +1,5 @@
 #include "src/kernel/process_stat.h"
 
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,10 +12,9 @@ enum { STATE = 3, PARENT, USER_TIME = 14, SYSTEM_TIME, START_TIME = 22, RESIDENT
 struct process_stat process_stat_read(pid_t pid)
 {
 	uint64_t field[RESIDENT + 1] = {0};
-	char path[32], text[1024];
+	char text[1024];
 
-	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	small_file_readf(text, sizeof(text), "/proc/%d/stat", pid);
 	char *end = strrchr(text, ')'); /* the name before it can have any byte */
 	if (!end || strlen(end) < 3)
 		return (struct process_stat){0};

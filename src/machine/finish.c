@@ -20,6 +20,7 @@
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
 #include "src/base/subprocess.h"
+#include "src/kernel/kernel_file.h"
 #include "src/kernel/mounts.h"
 #include "src/machine/crash.h"
 #include "src/machine/watchdog.h"
@@ -179,12 +180,11 @@ static void name_processes(char *text, size_t bytes)
 
 	text[0] = '\0';
 	while (proc && (entry = readdir(proc))) {
-		char path[300], stat[256], name[32], state;
+		char stat[256], name[32], state;
 		int pid, parent;
 		if (!isdigit((unsigned char)entry->d_name[0]))
 			continue;
-		snprintf(path, sizeof(path), "/proc/%s/stat", entry->d_name);
-		small_file_read(AT_FDCWD, path, stat, sizeof(stat));
+		small_file_readf(stat, sizeof(stat), "/proc/%s/stat", entry->d_name);
 		char *end = strrchr(stat, ')');
 		if (!end || sscanf(stat, "%d (%31[^)]", &pid, name) != 2 ||
 		    sscanf(end, ") %c %d", &state, &parent) != 2 || pid == getpid() || pid == 2 ||
@@ -345,12 +345,8 @@ static int write_all(const void *argument)
 /* Documentation/admin-guide/sysrq.rst: b resets at once, o powers off, u makes all read-only. */
 static void sysrq(const char *key)
 {
-	int fd = open("/proc/sysrq-trigger", O_WRONLY | O_CLOEXEC);
-
-	if (fd < 0 || write(fd, key, 1) != 1)
+	if (kernel_file_write("/proc/sysrq-trigger", key) < 0)
 		log_warn("sysrq %s", key);
-	if (fd >= 0)
-		close(fd);
 }
 
 void finish_reset(void)

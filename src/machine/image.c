@@ -45,10 +45,8 @@ size_t image_memory_mib(void)
 
 static void judge_memory(void)
 {
-	char needs[16];
+	const size_t needed = small_file_number(MEMORY);
 
-	small_file_read(AT_FDCWD, MEMORY, needs, sizeof(needs));
-	size_t needed = strtoul(needs, NULL, 10);
 	if (needed == 0)
 		return;
 	size_t has = image_memory_mib();

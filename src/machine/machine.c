@@ -17,6 +17,7 @@
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/tar.h"
+#include "src/base/tree.h"
 #include "src/base/unpack.h"
 #include "src/kernel/disks.h"
 #include "src/kernel/kernel_file.h"
@@ -42,8 +43,7 @@ static bool is_mounted(const char *where)
 
 static void mount_one(const char *type, const char *where, unsigned long flags, const char *data)
 {
-	if (mkdir(where, 0755) < 0 && errno != EEXIST)
-		log_warn("make %s", where);
+	tree_make(where, 0755);
 	if (!is_mounted(where) && mount(type, where, type, flags, data) < 0 && errno != EBUSY)
 		log_warn("mount %s on %s", type, where);
 }

@@ -19,6 +19,7 @@
 #include "src/base/small_file.h"
 #include "src/base/str.h"
 #include "src/base/tree.h"
+#include "src/kernel/kernel_file.h"
 
 #define TREES_MAX   64	 /* supervisors that share one parent cgroup (tests, containers) */
 #define KILL_ROUNDS 64	 /* of the fallback: each ends every process that it saw */
@@ -32,15 +33,6 @@ static const struct {
 	[CGROUP_CPU] = {"cpu", "cpu-max and cpu-weight have"},
 	[CGROUP_IO] = {"io", "io-weight has"},
 };
-
-static int write_at(int dir, const char *file, const char *text)
-{
-	int fd = openat(dir, file, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -1;
-	ssize_t n = write(fd, text, strlen(text));
-	return fd_close(fd, n < 0 ? -1 : 0);
-}
 
 const char *cgroup_mount(void)
 {
@@ -119,7 +111,7 @@ static int open_ours(struct cgroup_tree *tree, bool init)
  * here is no error worth a message now. */
 static bool pass_on(int dir, const char *words, bool init)
 {
-	if (write_at(dir, "cgroup.subtree_control", words) == 0)
+	if (kernel_file_write_at(dir, "cgroup.subtree_control", words) == 0)
 		return true;
 	if (errno != EBUSY || !init)
 		return false;
@@ -127,9 +119,9 @@ static bool pass_on(int dir, const char *words, bool init)
 	 * aside. */
 	if (mkdirat(dir, "init", 0755) < 0 && errno != EEXIST)
 		return false;
-	if (write_at(dir, "init/cgroup.procs", "0") < 0)
+	if (kernel_file_write_at(dir, "init/cgroup.procs", "0") < 0)
 		return false;
-	return write_at(dir, "cgroup.subtree_control", words) == 0;
+	return kernel_file_write_at(dir, "cgroup.subtree_control", words) == 0;
 }
 
 /* The controllers from `first` on, `count` of them, for the services' cgroups. */
@@ -281,7 +273,7 @@ static int make_slice(const struct cgroup_tree *tree, const char *name)
 			snprintf(words + strlen(words), sizeof(words) - strlen(words), " +%s",
 				 controller[i].name);
 	snprintf(path, sizeof(path), "%.*s/cgroup.subtree_control", length, name);
-	return words[0] ? write_at(tree->fd, path, words) : 0;
+	return words[0] ? kernel_file_write_at(tree->fd, path, words) : 0;
 }
 
 int cgroup_open(struct cgroup_tree *tree, const char *service)
@@ -346,9 +338,9 @@ static void settings_of(const struct service_def *service, struct setting settin
 static void lift_slice_limits(int cgroup_fd, const struct slice *slice)
 {
 	if (slice->name && slice->memory_max_bytes == 0)
-		write_at(cgroup_fd, "../memory.max", "max");
+		kernel_file_write_at(cgroup_fd, "../memory.max", "max");
 	if (slice->name && slice->cpu_max_percent == 0)
-		write_at(cgroup_fd, "../cpu.max", "max");
+		kernel_file_write_at(cgroup_fd, "../cpu.max", "max");
 }
 
 int cgroup_resize_slice(int cgroup_fd, const struct slice *slice)
@@ -356,7 +348,8 @@ int cgroup_resize_slice(int cgroup_fd, const struct slice *slice)
 	char text[32] = "max";
 
 	number(text, sizeof(text), "", slice->memory_max_bytes);
-	return write_at(cgroup_fd, "../memory.max", text) < 0 && errno != ENOENT ? -1 : 0;
+	return kernel_file_write_at(cgroup_fd, "../memory.max", text) < 0 && errno != ENOENT ? -1
+											     : 0;
 }
 
 static void say_missing(struct cgroup_tree *tree, enum cgroup_controller which)
@@ -374,12 +367,12 @@ static void say_missing(struct cgroup_tree *tree, enum cgroup_controller which)
 static int weigh_io(int cgroup_fd, const char *text, uint32_t weight)
 {
 	char bfq[32];
-	int result = write_at(cgroup_fd, "io.weight", text);
+	int result = kernel_file_write_at(cgroup_fd, "io.weight", text);
 	if (result < 0 && errno != ENOENT)
 		return -1;
 	snprintf(bfq, sizeof(bfq), "default %u",
 		 weight <= 100 ? weight : 100 + (weight - 100) / 11);
-	return write_at(cgroup_fd, "io.bfq.weight", bfq) == 0 ? 0 : result;
+	return kernel_file_write_at(cgroup_fd, "io.bfq.weight", bfq) == 0 ? 0 : result;
 }
 
 /* Among cgroups the `nice` of the processes in them does not count. */
@@ -390,7 +383,8 @@ static int weigh_nice(int cgroup_fd, const struct service_def *service)
 	if (service->nice == 0 || service->share.cpu_weight != 0)
 		return 0;
 	snprintf(text, sizeof(text), "%d", service->nice);
-	return write_at(cgroup_fd, "cpu.weight.nice", text) < 0 && errno != ENOENT ? -1 : 0;
+	return kernel_file_write_at(cgroup_fd, "cpu.weight.nice", text) < 0 && errno != ENOENT ? -1
+											       : 0;
 }
 
 int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_def *service,
@@ -410,7 +404,7 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 		if (tree->has[s->controller] &&
 		    (s->controller == CGROUP_IO
 			     ? weigh_io(cgroup_fd, s->text, service->share.io_weight)
-			     : write_at(cgroup_fd, s->file, s->text)) == 0)
+			     : kernel_file_write_at(cgroup_fd, s->file, s->text)) == 0)
 			continue;
 		if (tree->has[s->controller] && errno != ENOENT)
 			return -1;
@@ -427,7 +421,7 @@ int cgroup_limit(struct cgroup_tree *tree, int cgroup_fd, const struct service_d
 	}
 	/* Since Linux 4.19. */
 	if (tree->has[CGROUP_MEMORY] && !service->prefork &&
-	    write_at(cgroup_fd, "memory.oom.group", "1") < 0 && errno != ENOENT) {
+	    kernel_file_write_at(cgroup_fd, "memory.oom.group", "1") < 0 && errno != ENOENT) {
 		*key = "memory-max";
 		return -1;
 	}
@@ -606,10 +600,9 @@ static uint64_t signal_set(const char *status, const char *field)
 static bool look_for_pending(pid_t pid, void *context)
 {
 	struct pending *pending = context;
-	char path[32], status[4096];
+	char status[4096];
 
-	snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-	small_file_read(AT_FDCWD, path, status, sizeof(status));
+	small_file_readf(status, sizeof(status), "/proc/%d/status", (int)pid);
 	pending->found |= (signal_set(status, "\nShdPnd:") & ~signal_set(status, "\nSigBlk:") &
 			   pending->mask) != 0;
 	return !pending->found;
@@ -641,7 +634,7 @@ static int kill_each(int cgroup_fd)
 
 int cgroup_kill(int cgroup_fd)
 {
-	if (write_at(cgroup_fd, "cgroup.kill", "1") == 0)
+	if (kernel_file_write_at(cgroup_fd, "cgroup.kill", "1") == 0)
 		return 0;
 	if (errno != ENOENT)
 		return -1;

@@ -14,6 +14,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "src/kernel/kernel_file.h"
 #include "src/process/devices.h"
 #include "src/process/environment.h"
 #include "src/process/listen.h"
@@ -45,12 +46,9 @@ static _Noreturn void fail(const struct child *child, enum spawn_stage stage, ui
 
 static void join_cgroup(const struct child *child)
 {
-	if (!child->join_cgroup)
-		return;
-	int fd = openat(child->context->cgroup_fd, "cgroup.procs", O_WRONLY | O_CLOEXEC);
-	if (fd < 0 || write(fd, "0", 1) != 1)
+	if (child->join_cgroup &&
+	    kernel_file_write_at(child->context->cgroup_fd, "cgroup.procs", "0") < 0)
 		fail(child, STAGE_CGROUP, 0);
-	close(fd);
 }
 
 /*

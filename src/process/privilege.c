@@ -70,10 +70,9 @@ static const struct need {
 /* The line "Uid:" or "Gid:" of its status: real, effective, saved, of the filesystem. */
 static bool read_identity(pid_t process, const char *line, unsigned id[4])
 {
-	char path[40], text[2048];
+	char text[2048];
 
-	snprintf(path, sizeof(path), "/proc/%d/status", process);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	small_file_readf(text, sizeof(text), "/proc/%d/status", process);
 	const char *at = strstr(text, line);
 	return at && sscanf(at + strlen(line), "%u %u %u %u", &id[0], &id[1], &id[2], &id[3]) == 4;
 }

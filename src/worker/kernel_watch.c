@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -28,12 +27,11 @@ int kernel_watch_open(void)
 void kernel_watch_threads(void (*each)(void *owner, int pid, const char *status), void *owner)
 {
 	static char pids[64 << 10];
-	char path[64], status[4096], *next = pids;
+	char status[4096], *next = pids;
 
 	small_file_read(AT_FDCWD, KERNEL_THREADS, pids, sizeof(pids));
 	for (long pid; (pid = strtol(next, &next, 10)) > 0;) {
-		snprintf(path, sizeof(path), "/proc/%ld/status", pid);
-		small_file_read(AT_FDCWD, path, status, sizeof(status));
+		small_file_readf(status, sizeof(status), "/proc/%ld/status", pid);
 		each(owner, (int)pid, status);
 	}
 }

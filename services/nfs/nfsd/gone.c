@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <dirent.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -31,11 +30,11 @@ bool gone_read(const char *info, struct gone_client *client)
 
 static bool read_client(const char *control, const char *name, struct gone_client *client)
 {
-	char path[300], info[INFO_BYTES];
+	char info[INFO_BYTES];
 
-	snprintf(path, sizeof(path), "%s/clients/%s/info", control, name);
 	/* One that cannot be read has just gone by itself. */
-	return small_file_read(AT_FDCWD, path, info, sizeof(info)) > 0 && gone_read(info, client);
+	return small_file_readf(info, sizeof(info), "%s/clients/%s/info", control, name) > 0 &&
+	       gone_read(info, client);
 }
 
 static const struct cluster_node *dead_node(const struct cluster *cluster, const bool *dead,

@@ -27,7 +27,6 @@
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/nfs/nfsd/feature.h"
@@ -40,6 +39,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/replace.h"
+#include "src/base/tree.h"
 #include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
@@ -66,10 +66,7 @@ struct server {
 static int make_directory(const char *path)
 {
 	/* Root only: what lies there are clients' identities, and no client may reach it. */
-	if (mkdir(path, 0700) == 0 || errno == EEXIST)
-		return 0;
-	log_warn("make directory %s", path);
-	return -1;
+	return tree_make(path, 0700) ? 0 : -1;
 }
 
 /* Moves length bytes at `at` to or from the file; -1 with errno, EIO at its end. */

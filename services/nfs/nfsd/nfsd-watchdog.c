@@ -110,10 +110,9 @@ static void wait_for_sample(struct watchdog *watchdog)
 /* How often the task was scheduled. 0: it is not blocked. */
 static uint64_t switches_if_blocked(int pid)
 {
-	char path[64], status[4096];
+	char status[4096];
 
-	snprintf(path, sizeof(path), "/proc/%d/status", pid);
-	small_file_read(AT_FDCWD, path, status, sizeof(status));
+	small_file_readf(status, sizeof(status), "/proc/%d/status", pid);
 	const struct stall_thread task = stall_read_task(pid, status);
 	return task.blocked ? task.switches : 0;
 }
@@ -175,10 +174,9 @@ static void record_and_reset(const struct watchdog *watchdog, enum fault_kind ki
 /* Only this file has the present name of a kernel thread. */
 static void find_export(struct stall_thread *thread)
 {
-	char path[64], name[TASK_NAME_BYTES + 1];
+	char name[TASK_NAME_BYTES + 1];
 
-	snprintf(path, sizeof(path), "/proc/%d/sched", thread->pid);
-	small_file_read(AT_FDCWD, path, name, sizeof(name));
+	small_file_readf(name, sizeof(name), "/proc/%d/sched", thread->pid);
 	culprit_is_nfsd(name, &thread->export);
 }
 

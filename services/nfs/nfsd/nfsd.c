@@ -27,7 +27,6 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/sysinfo.h>
 #include <time.h>
 #include <unistd.h>
@@ -47,6 +46,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 #include "src/clusterfile/ports.h"
 #include "src/kernel/kernel_file.h"
 #include "src/site/serving.h"
@@ -143,10 +143,8 @@ static int enter_namespaces(const char *name)
 		log_warn("set host name %s", name);
 		return -1;
 	}
-	if (mkdir(PIPE_DIRECTORY, 0700) < 0 && errno != EEXIST) {
-		log_warn("make directory %s", PIPE_DIRECTORY);
+	if (!tree_make(PIPE_DIRECTORY, 0700))
 		return -1;
-	}
 	if (mount_private("rpc_pipefs", PIPE_DIRECTORY) < 0)
 		return -1;
 	return mount_private("nfsd", CONTROL);

@@ -15,13 +15,13 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "services/nfs/nfsd/feature.h"
 #include "services/nfs/nfsd/netns.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/run_directory.h"
 #include "src/cli/client.h"
 #include "src/clusterfile/ports.h"
 #include "src/kernel/arp.h"
@@ -98,35 +98,22 @@ static void announce(const struct place *place, bool was_hidden)
 	}
 }
 
-struct footing {
-	const char *lease;
-	uint64_t left_ms; /* in which nobody else can hold the lease */
-	bool may_write;
-};
-
-static void hear(void *owner, const struct control_record *record)
+static void hear(void *may_write, const struct control_record *record)
 {
-	struct footing *footing = owner;
-
-	if (record->type == CONTROL_LEASE_RECORD && strcmp(record->lease.name, footing->lease) == 0)
-		footing->left_ms = record->lease.rest_ms;
 	if (record->type == CONTROL_FENCE_RECORD)
-		footing->may_write = record->fence.view.may_write;
+		*(bool *)may_write = record->fence.view.may_write;
 }
 
 /* Whether the lease still is this node's, and the storage may be written: then it stops in order.
  */
 static bool is_orderly(const char *lease)
 {
-	const char *run = getenv("SUPERVISOR_RUN");
-	struct control_request leases = {.verb = CONTROL_LEASE}, fence = {.verb = CONTROL_FENCE};
-	struct footing footing = {.lease = lease};
+	struct control_lease found;
+	bool may_write = false;
 
-	if (run) {
-		client_ask(run, &fence, ASK_MS, hear, &footing);
-		client_ask(run, &leases, ASK_MS, hear, &footing);
-	}
-	return footing.may_write && footing.left_ms > MARGIN_MS;
+	client_ask(run_directory(), &(struct control_request){.verb = CONTROL_FENCE}, ASK_MS, hear,
+		   &may_write);
+	return client_lease(lease, ASK_MS, &found) && may_write && found.rest_ms > MARGIN_MS;
 }
 
 /* Nobody who asks is heard from now on; then there is time to see why. */

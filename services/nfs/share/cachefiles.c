@@ -25,6 +25,7 @@
 #include "services/nfs/share/feature.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
+#include "src/base/tree.h"
 #include "src/kernel/blank.h"
 #include "src/kernel/disks.h"
 #include "src/worker/worker.h"
@@ -140,13 +141,10 @@ static int mount_disk(const char *disk, const char *directory)
 
 	if (ours < 0 || (ours == 0 && format(disk) < 0))
 		return -1;
-	if (mkdir("/var", 0755) < 0 && errno != EEXIST)
-		log_warn("make directory /var");
+	tree_make("/var", 0755);
 	mkdir("/var/cache", 0755);
-	if (mkdir(directory, 0700) < 0 && errno != EEXIST) {
-		log_warn("make directory %s", directory);
+	if (!tree_make(directory, 0700))
 		return -1;
-	}
 	/* What a killed predecessor left is not mounted over. */
 	while (umount2(directory, MNT_DETACH) == 0)
 		log_info("%s was still mounted", directory);

@@ -141,30 +141,16 @@ static size_t look(struct netlink *netlink, struct visits *visits)
 	return visits->unanswered;
 }
 
-struct sure {
-	const char *lease;
-	uint64_t start_ms, until_ms;
-};
-
-static void hear_lease(void *owner, const struct control_record *record)
-{
-	struct sure *sure = owner;
-
-	if (record->type == CONTROL_LEASE_RECORD && strcmp(record->lease.name, sure->lease) == 0)
-		sure->until_ms = record->lease.rest_ms ? sure->start_ms + record->lease.rest_ms : 0;
-}
-
 /* Until when nobody else can hold the lease, as the supervising process has it; 0: somebody can.
  * `known` if it does not say so soon. */
 static uint64_t sure_until(const char *lease, uint64_t known)
 {
-	struct control_request request = {.verb = CONTROL_LEASE};
-	struct sure sure = {.lease = lease, .start_ms = loop_now_ms(), .until_ms = known};
-	const char *run = getenv("SUPERVISOR_RUN");
+	const uint64_t start_ms = loop_now_ms();
+	struct control_lease found;
 
-	if (run)
-		client_ask(run, &request, ASK_MS, hear_lease, &sure);
-	return sure.until_ms;
+	if (!client_lease(lease, ASK_MS, &found))
+		return known;
+	return found.rest_ms ? start_ms + found.rest_ms : 0;
 }
 
 /* The same when nothing is known yet. Process 1 is busy then: it is stopping other services too. */

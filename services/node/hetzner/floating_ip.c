@@ -34,24 +34,15 @@ struct mover {
 	bool unfinished; /* an action was accepted, and may have left the list wrong */
 };
 
-static void hear(void *owner, const struct control_record *record)
-{
-	struct mover *mover = owner;
-
-	if (record->type == CONTROL_LEASE_RECORD &&
-	    strcmp(record->lease.name, mover->address->name) == 0)
-		mover->holder = cluster_find_node(mover->cluster, record->lease.holder);
-}
-
 /* Waits that long. Returns false as soon as the lease has another holder, or none. */
 static bool holder_stays(struct mover *mover, uint32_t ms)
 {
 	const struct cluster_node *before = mover->holder;
 
 	for (const uint64_t end = loop_now_ms() + ms;; poll(NULL, 0, LOOK_MS)) {
-		mover->holder = NULL;
-		client_ask(getenv("SUPERVISOR_RUN"),
-			   &(struct control_request){.verb = CONTROL_LEASE}, ASK_MS, hear, mover);
+		struct control_lease lease;
+		client_lease(mover->address->name, ASK_MS, &lease);
+		mover->holder = cluster_find_node(mover->cluster, lease.holder);
 		if (mover->holder != before || loop_now_ms() >= end)
 			return mover->holder == before;
 	}

@@ -5,7 +5,6 @@
 #include <grp.h>
 #include <sched.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/capability.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -15,14 +14,13 @@
 #include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
+#include "src/kernel/kernel_file.h"
 #include "src/process/landlock.h"
 
 static bool write_map(pid_t pid, const char *file, unsigned first)
 {
-	const int fd = open(task_text("/proc/%d/%s", pid, file), O_WRONLY | O_CLOEXEC);
-	const char *map = task_text("0 %u %u\n", first, PARKED_USER);
-
-	return fd >= 0 && write(fd, map, strlen(map)) > 0;
+	return kernel_file_writef(task_text("0 %u %u\n", first, PARKED_USER), "/proc/%d/%s", pid,
+				  file) == 0;
 }
 
 /* Only a process outside the namespace can map more than one uid. */

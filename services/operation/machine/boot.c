@@ -1,6 +1,5 @@
 /* The kernel's first program on a node with a disk of its own. It ends by executing /init. */
 #include <dirent.h>
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
 #include <signal.h>
@@ -34,21 +33,17 @@
 /* The kernel's console is the serial port even where there is none. */
 static void choose_console(void)
 {
-	char type[16];
-
-	small_file_read(AT_FDCWD, "/sys/class/tty/ttyS0/type", type, sizeof(type));
-	if (strtol(type, NULL, 10) == 0 &&
+	if (small_file_number("/sys/class/tty/ttyS0/type") == 0 &&
 	    mount("/dev/tty1", "/dev/console", NULL, MS_BIND, NULL) == 0)
 		machine_mount_early();
 }
 
 static void load_drivers_of(const char *bus, FILE *aliases)
 {
-	char path[PATH_MAX], alias[128], pattern[128], module[MODULE_NAME_BYTES];
+	char alias[128], pattern[128], module[MODULE_NAME_BYTES];
 
 	FOR_EACH_ENTRY (device, opendir(bus)) {
-		snprintf(path, sizeof(path), "%s/%s/modalias", bus, device.name);
-		if (small_file_read(AT_FDCWD, path, alias, sizeof(alias)) <= 0)
+		if (small_file_readf(alias, sizeof(alias), "%s/%s/modalias", bus, device.name) <= 0)
 			continue;
 		alias[strcspn(alias, "\n")] = '\0';
 		for (rewind(aliases); fscanf(aliases, "%127s %63s", pattern, module) == 2;)

@@ -8,7 +8,6 @@
 #include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -31,11 +30,7 @@ struct gpt {
 
 static uint64_t attribute(const char *disk, const char *name)
 {
-	char path[PATH_MAX], text[32];
-
-	snprintf(path, sizeof(path), "/sys/block/%s/%s", disk, name);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	return strtoull(text, NULL, 10);
+	return small_file_number("/sys/block/%s/%s", disk, name);
 }
 
 /* Devices pad it with blanks, and may send any bytes. */

@@ -1,13 +1,11 @@
 /* The side of a node that has the store: whoever asks gets the newest settings, if they are newer
  * than his. */
-#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/operation/settings/place.h"
@@ -17,6 +15,7 @@
 #include "src/base/loop.h"
 #include "src/base/run_directory.h"
 #include "src/base/socket.h"
+#include "src/base/tree.h"
 
 #define LOOK_MS	    2000 /* the other data node may have got new ones */
 #define GREETING_MS 5000
@@ -45,10 +44,8 @@ int serve_open(struct settings *settings)
 		settings->client[i].channel.fd = -1;
 	if (!settings->store)
 		return 0;
-	if (mkdir(settings->store, 0700) < 0 && errno != EEXIST) {
-		log_warn("make %s", settings->store);
+	if (!tree_make(settings->store, 0700))
 		return -1;
-	}
 	settings->socket_fd = open_socket();
 	if (settings->socket_fd < 0)
 		return -1;

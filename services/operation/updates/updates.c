@@ -7,7 +7,6 @@
  * The lists' signatures are not checked: nothing is installed from them. A forged list can raise this
  * alarm, or hide it until the image is old.
  */
-#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <string.h>
@@ -118,7 +117,7 @@ static void report(const struct packages *packages, const char *unfit, int failu
 int updates_worker(int argc, char **argv)
 {
 	static struct packages packages;
-	char path[PATH_MAX], unfit[64];
+	char unfit[64];
 
 	if (argc != 3)
 		return worker_usage("usage: updates PACKAGES URL");
@@ -128,8 +127,7 @@ int updates_worker(int argc, char **argv)
 	if (!file || !packages_read(&packages, file))
 		fatalx("%s: expected the list of an image's packages", argv[1]);
 	fclose(file);
-	snprintf(path, sizeof(path), "%s.unfit", argv[1]);
-	small_file_read(AT_FDCWD, path, unfit, sizeof(unfit));
+	small_file_readf(unfit, sizeof(unfit), "%s.unfit", argv[1]);
 	for (int failures = 0;; sleep(failures ? RETRY_S : DAY_S)) {
 		failures = compare(&packages, argv[2]) ? 0 : failures + 1;
 		report(&packages, unfit, failures);

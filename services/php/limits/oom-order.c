@@ -17,6 +17,7 @@
 #include "services/php/limits/feature.h"
 #include "services/php/php-cgi/feature.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/str.h"
@@ -100,21 +101,13 @@ static void mark_process(long pid, struct marking *marking)
 	close(fd);
 }
 
-static int mark_service(void *marking, int slice, const struct dirent *entry, int depth)
+static int mark_service(void *marking, int slice, const struct dirent *entry, int)
 {
 	const int service = entry->d_type == DT_DIR ? tree_open(slice, entry->d_name) : -1;
-	const int fd =
-		service < 0
-			? -1
-			: fd_close(service, openat(service, "cgroup.procs", O_RDONLY | O_CLOEXEC));
-	FILE *processes = fd < 0 ? NULL : fdopen(fd, "r");
+	const int fd = fd_close(service, openat(service, "cgroup.procs", O_RDONLY | O_CLOEXEC));
 
-	(void)depth;
-	if (!processes)
-		return fd < 0 ? 0 : fd_close(fd, 0);
-	for (char line[32]; fgets(line, sizeof(line), processes);)
-		mark_process(strtol(line, NULL, 10), marking);
-	fclose(processes);
+	FOR_EACH_LINE (line, fd < 0 ? NULL : fdopen(fd, "r"))
+		mark_process(strtol(line.text, NULL, 10), marking);
 	return 0;
 }
 

@@ -1,15 +1,14 @@
 #include "services/php/limits/throttle.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "src/base/descriptor.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
+#include "src/kernel/kernel_file.h"
 #include "src/process/cgroup.h"
 
 #define PAUSE_MS (3 * THROTTLE_RUN_MS)
@@ -19,8 +18,7 @@ static int set_frozen(int tree, const char *site, const char *value)
 	char path[CGROUP_NAME_BYTES + sizeof("/cgroup.freeze")];
 
 	snprintf(path, sizeof(path), CGROUP_SLICE "%s/cgroup.freeze", site);
-	const int fd = openat(tree, path, O_WRONLY | O_CLOEXEC);
-	return fd < 0 ? -1 : fd_close(fd, (int)write(fd, value, 1));
+	return kernel_file_write_at(tree, path, value);
 }
 
 void throttle_thaw(int tree, const char *site)

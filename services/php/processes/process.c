@@ -1,10 +1,10 @@
 #include "services/php/processes/process.h"
 
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/small_file.h"
 #include "src/kernel/process_stat.h"
 #include "src/worker/text.h"
@@ -24,21 +24,16 @@ static bool read_process(pid_t pid, struct process *process)
 
 struct processes processes_read(struct arena *arena, int cgroup)
 {
-	FILE *pids = fdopen(openat(cgroup, "cgroup.procs", O_RDONLY | O_CLOEXEC), "r");
 	struct processes found = {0};
-	char line[32];
 
-	if (!pids)
-		return found;
-	while (fgets(line, sizeof(line), pids)) {
+	FOR_EACH_LINE (line, fdopen(openat(cgroup, "cgroup.procs", O_RDONLY | O_CLOEXEC), "r")) {
 		struct process process;
-		if (!read_process((pid_t)strtol(line, NULL, 10), &process))
+		if (!read_process((pid_t)strtol(line.text, NULL, 10), &process))
 			continue;
 		found.all =
 			text_allocated(arena_grow(arena, found.all, found.count, sizeof(process)));
 		found.all[found.count++] = process;
 	}
-	fclose(pids);
 	return found;
 }
 
@@ -52,10 +47,7 @@ const struct process *processes_find(const struct processes *processes, pid_t pi
 
 void process_command(pid_t pid, size_t words, char text[PROCESS_COMMAND_BYTES])
 {
-	char path[32];
-
-	snprintf(path, sizeof(path), "/proc/%d/cmdline", pid);
-	ssize_t bytes = small_file_read(AT_FDCWD, path, text, PROCESS_COMMAND_BYTES);
+	ssize_t bytes = small_file_readf(text, PROCESS_COMMAND_BYTES, "/proc/%d/cmdline", pid);
 	while (bytes > 0 && (text[bytes - 1] == '\0' || text[bytes - 1] == ' '))
 		text[--bytes] = '\0';
 	for (ssize_t i = 0; i < bytes && (text[i] || --words > 0); i++)

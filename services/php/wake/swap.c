@@ -53,12 +53,7 @@ static uint64_t site_max_bytes(const struct sysinfo *info)
 
 static bool write_at(int cgroup, const char *name, const char *text)
 {
-	const int fd = openat(cgroup, name, O_WRONLY | O_CLOEXEC);
-	const bool done = fd >= 0 && write(fd, text, strlen(text)) > 0;
-
-	if (fd >= 0)
-		close(fd);
-	return done;
+	return kernel_file_write_at(cgroup, name, text) == 0;
 }
 
 enum swap_state swap_state(int cgroups)

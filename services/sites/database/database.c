@@ -18,7 +18,6 @@
  *   name SHARE SITE USER  on a php node: tells the site's pages the name of its database (name.h)
  */
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -27,7 +26,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -50,6 +48,7 @@
 #include "src/base/buffer.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
@@ -98,10 +97,8 @@ static int place(const char *directory, const char *user)
 		log_warnx("this image has no " SERVER ": bake it with --with mariadb");
 		return 1;
 	}
-	if (mkdir(directory, 0700) < 0 && errno != EEXIST) {
-		log_warn("make %s", directory);
+	if (!tree_make(directory, 0700))
 		return 1;
-	}
 	if (chown(directory, (uid_t)uid, (gid_t)uid) < 0) {
 		log_warn("give %s to user %s", directory, user);
 		return 1;
@@ -150,10 +147,8 @@ static int prepare(const char *directory, const char *settings, char *const argu
 
 	reserve_open_for_start(directory);
 	snprintf(path, sizeof(path), "%s/temporary", directory);
-	if (mkdir(path, 0700) < 0 && errno != EEXIST) {
-		log_warn("make %s", path);
+	if (!tree_make(path, 0700))
 		return -1;
-	}
 	snprintf(path, sizeof(path), "%s/files", directory);
 	if (aria_log_forget_empty(path) < 0)
 		return -1;

@@ -30,6 +30,7 @@
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/tree.h"
 #include "src/config/config.h"
 #include "src/process/landlock.h"
 #include "src/site/quarantine.h"
@@ -546,8 +547,7 @@ static int open_root(const char *directory)
 	if (root < 0)
 		fatal("open %s", directory);
 	snprintf(counts, sizeof(counts), "%s/" COUNT_FOLDER, directory);
-	if (mkdir(counts, 0700) < 0 && errno != EEXIST)
-		log_warn("make %s", counts);
+	tree_make(counts, 0700);
 	if (landlock_restrict(rules, sizeof(rules) / sizeof(rules[0])) < 0)
 		fatal("give up writing in %s", directory);
 	return root;

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "services/storage/dlm/wire.h"
@@ -19,6 +18,7 @@
 #include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 #include "src/kernel/kernel_file.h"
 
 #define CONFIGFS "/sys/kernel/config"
@@ -28,10 +28,7 @@
 
 static int make_directory(const char *path)
 {
-	if (mkdir(path, 0755) == 0 || errno == EEXIST)
-		return 0;
-	log_warn("make %s", path);
-	return -1;
+	return tree_make(path, 0755) ? 0 : -1;
 }
 
 static int remove_directory(const char *path)
@@ -68,10 +65,7 @@ struct listing {
 /* A lockspace has the id 0 until it is started for the first time. */
 static bool was_started(const char *id_path)
 {
-	char text[16];
-
-	small_file_read(AT_FDCWD, id_path, text, sizeof(text));
-	return strtoul(text, NULL, 10) != 0;
+	return small_file_number("%s", id_path) != 0;
 }
 
 static void list_entry(const char *path, const char *name, void *argument)
@@ -188,10 +182,9 @@ void kernel_remove_node(uint16_t id)
 bool kernel_has_recovered(const char *lockspace)
 {
 	const unsigned long done = 0x40; /* DLM_RS_DONE */
-	char path[PATH_MAX], text[16];
+	char text[16];
 
-	snprintf(path, sizeof(path), SYSFS "/%s/recover_status", lockspace);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	small_file_readf(text, sizeof(text), SYSFS "/%s/recover_status", lockspace);
 	return strtoul(text, NULL, 16) & done;
 }
 

@@ -1,16 +1,15 @@
 #include "services/storage/dlm/saved.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/replace.h"
+#include "src/base/tree.h"
 
 #define PATH_BYTES (sizeof(SAVED_DIRECTORY) + 2 + WIRE_LOCKSPACE_BYTES)
 #define NEW_PATH   SAVED_DIRECTORY "/.new"
@@ -22,10 +21,8 @@ int saved_write(const struct wire_message *message)
 
 	snprintf(path, sizeof(path), SAVED_DIRECTORY "/%s", message->lockspace);
 	wire_encode(bytes, message);
-	if (mkdir(SAVED_DIRECTORY, 0700) < 0 && errno != EEXIST) {
-		log_warn("make " SAVED_DIRECTORY);
+	if (!tree_make(SAVED_DIRECTORY, 0700))
 		return -1;
-	}
 	if (replace_file(AT_FDCWD, path, bytes, sizeof(bytes),
 			 &(struct replace_options){.draft = NEW_PATH, .mode = 0600}) == 0)
 		return 0;

@@ -91,15 +91,8 @@ static char *term_path(char path[PATH_MAX])
 uint32_t drbd_term(void)
 {
 	char path[PATH_MAX];
-	unsigned term = 0;
-	FILE *file = fopen(term_path(path), "re");
 
-	if (file) {
-		if (fscanf(file, "%u", &term) != 1)
-			term = 0;
-		fclose(file);
-	}
-	return term;
+	return (uint32_t)small_file_number("%s", term_path(path));
 }
 
 static int remember_term(uint32_t term)

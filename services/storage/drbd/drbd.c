@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
+#include "src/base/tree.h"
 #include "src/cluster/fence.h"
 #include "src/config/timers.h"
 #include "src/kernel/disks.h"
@@ -172,12 +172,9 @@ static int make_lock_directories(void)
 	static const char *const paths[] = {"/var",	     "/var/lock", "/var/lib",
 					    "/var/lib/drbd", "/var/run",  "/var/run/drbd"};
 
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-		if (mkdir(paths[i], 0755) < 0 && errno != EEXIST) {
-			log_warn("make %s", paths[i]);
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+		if (!tree_make(paths[i], 0755))
 			return -1;
-		}
-	}
 	return 0;
 }
 

@@ -35,11 +35,7 @@ struct growth {
 
 static int64_t attribute(const char *folder, const char *name)
 {
-	char path[2 * PATH_MAX], text[32];
-
-	snprintf(path, sizeof(path), "%s/%s", folder, name);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
-	return strtoll(text, NULL, 10);
+	return (int64_t)small_file_number("%s/%s", folder, name);
 }
 
 static bool is_last(const char *folder)

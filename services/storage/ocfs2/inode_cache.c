@@ -1,10 +1,8 @@
 #include "services/storage/ocfs2/inode_cache.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "services/storage/ocfs2/sysfs.h"
 #include "src/base/small_file.h"
@@ -30,23 +28,15 @@ void inode_cache_limit(void)
 	kernel_file_writef(text, OCFS2_MAX_CACHED_INODES);
 }
 
-static uint64_t cached_inodes(void)
-{
-	char text[24];
-
-	small_file_read(AT_FDCWD, OCFS2_CACHED_INODES, text, sizeof(text));
-	return strtoull(text, NULL, 10);
-}
-
 void inode_cache_empty(void)
 {
-	uint64_t least = cached_inodes();
+	uint64_t least = small_file_number(OCFS2_CACHED_INODES);
 
 	for (int stalled = 0; least > INODES_FEW && stalled < STALLED_POLLS; stalled++) {
 		/* Each write starts a few passes, and a directory is unused only after its files. */
 		kernel_file_write(OCFS2_MAX_CACHED_INODES, "0");
 		poll(NULL, 0, POLL_MS);
-		const uint64_t left = cached_inodes();
+		const uint64_t left = small_file_number(OCFS2_CACHED_INODES);
 		if (left < least) {
 			least = left;
 			stalled = 0;

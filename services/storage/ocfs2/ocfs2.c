@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,6 +23,7 @@
 #include "services/storage/ocfs2/superblock.h"
 #include "services/storage/ocfs2/upgrade.h"
 #include "src/base/log.h"
+#include "src/base/tree.h"
 #include "src/kernel/kernel_file.h"
 #include "src/worker/worker.h"
 
@@ -83,10 +83,8 @@ static int mount_filesystem(const char *directory)
 		return 1;
 	if (kernel_file_writef(CLUSTER_STACK, "/sys/fs/ocfs2/cluster_stack") < 0)
 		return 1;
-	if (mkdir(directory, 0755) < 0 && errno != EEXIST) {
-		log_warn("make %s", directory);
+	if (!tree_make(directory, 0755))
 		return 1;
-	}
 	/*
 	 * localflocks: locks are those of the server that a share's clients all use; with
 	 * cluster-wide POSIX locks nfsd could not tell waiters that a lock is free.

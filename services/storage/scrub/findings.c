@@ -11,6 +11,7 @@
 #include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 
 #define COUNT_BYTES 24
 #define BEGUN_MAX   3 /* a reboot or a power cut ends a walk too */
@@ -71,12 +72,9 @@ static bool make_folders(void)
 	static const char *const folders[] = {SCRUB_FOLDER, SCRUB_CHECKED, SCRUB_BEGUN,
 					      SCRUB_DAMAGED, SCRUB_REQUESTS};
 
-	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++) {
-		if (mkdir(folders[i], 0700) < 0 && errno != EEXIST) {
-			log_warn("make %s", folders[i]);
+	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++)
+		if (!tree_make(folders[i], 0700))
 			return false;
-		}
-	}
 	return true;
 }
 

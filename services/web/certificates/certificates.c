@@ -55,29 +55,14 @@ struct turn {
 	struct renewal_plan plan;
 };
 
-struct wanted {
-	const char *lease;
-	bool held;
-};
-
-static void hear(void *owner, const struct control_record *record)
-{
-	struct wanted *wanted = owner;
-
-	if (record->type == CONTROL_LEASE_RECORD && strcmp(record->lease.name, wanted->lease) == 0)
-		wanted->held = record->lease.held;
-}
-
 static bool is_ours(const struct keeper *keeper)
 {
-	struct control_request request = {.verb = CONTROL_LEASE};
-	struct wanted wanted = {.held = keeper->alone};
+	struct control_lease lease;
 
-	if (!keeper->alone && keeper->cluster->certificates->address) {
-		wanted.lease = keeper->cluster->certificates->address->name;
-		client_ask(getenv("SUPERVISOR_RUN"), &request, ASK_MS, hear, &wanted);
-	}
-	return wanted.held;
+	if (keeper->alone || !keeper->cluster->certificates->address)
+		return keeper->alone;
+	return client_lease(keeper->cluster->certificates->address->name, ASK_MS, &lease) &&
+	       lease.held;
 }
 
 static void round_by(struct keeper *keeper, uint64_t ms)

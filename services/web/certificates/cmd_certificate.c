@@ -17,6 +17,7 @@
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
+#include "src/base/tree.h"
 #include "src/cli/answer.h"
 #include "src/cli/client.h"
 #include "src/worker/worker.h"
@@ -259,10 +260,8 @@ static int put(const struct target *place, const struct cluster_share *share,
 		if (collect(i < options->arguments ? options->argument[i] : NULL, text, &used) < 0)
 			return EXIT_NO;
 	snprintf(draft, sizeof(draft), "%s/%s", place->store, pair_kinds[kind]);
-	if (mkdir(draft, 0700) < 0 && errno != EEXIST) {
-		log_warn("make %s", draft);
+	if (!tree_make(draft, 0700))
 		return EXIT_NO;
-	}
 	snprintf(draft, sizeof(draft), "%s/%s/.%s", place->store, pair_kinds[kind], share->name);
 	pair_path(path, place->store, share->name, kind);
 	bool good = pair_write(draft, text, used, 0) == 0 && will_do(share, draft);

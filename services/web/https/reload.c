@@ -35,33 +35,23 @@ static uint64_t now_ms(void)
 	return loop_now_ms() / TICK_MS * TICK_MS;
 }
 
-/* A file of /proc/PID; "" if it cannot be read. */
-static void read_process(pid_t pid, const char *name, char *text, size_t bytes)
-{
-	char path[64];
-
-	snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	small_file_read(AT_FDCWD, path, text, bytes);
-}
-
 /* `set` begins a line of proc_pid_status(5). */
 static bool has_usr1(pid_t pid, const char *set)
 {
 	char text[4096];
 
-	read_process(pid, "status", text, sizeof(text));
+	small_file_readf(text, sizeof(text), "/proc/%d/status", pid);
 	const char *line = strstr(text, set);
 	return line && strtoull(line + strlen(set), NULL, 16) >> (SIGUSR1 - 1) & 1;
 }
 
 static struct copies copies_of(pid_t server)
 {
-	char name[32], text[1024];
+	char text[1024];
 	struct copies copies = {0};
 	int length;
 
-	snprintf(name, sizeof(name), "task/%d/children", server);
-	read_process(server, name, text, sizeof(text));
+	small_file_readf(text, sizeof(text), "/proc/%d/task/%d/children", server, server);
 	for (const char *at = text; sscanf(at, "%d%n", &copies.youngest, &length) == 1;
 	     at += length)
 		if (copies.count++ == 0)

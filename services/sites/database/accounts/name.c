@@ -105,10 +105,9 @@ static bool read_share(const char *share, const char *site, char name[DATABASE_N
 
 static bool read_environment(const char *site, char name[DATABASE_NAME_BYTES])
 {
-	char path[PATH_MAX], text[2 * DATABASE_VARIABLE_BYTES], found[DATABASE_NAME_BYTES];
+	char text[2 * DATABASE_VARIABLE_BYTES], found[DATABASE_NAME_BYTES];
 
-	snprintf(path, sizeof(path), ENVIRONMENTS "/%s", site);
-	small_file_read(AT_FDCWD, path, text, sizeof(text));
+	small_file_readf(text, sizeof(text), ENVIRONMENTS "/%s", site);
 	return sscanf(text, "DB_NAME=%32s", found) == 1 && accept_name(site, found, name);
 }
 

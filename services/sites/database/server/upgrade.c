@@ -38,10 +38,9 @@ static const struct replace_options durable = {.mode = 0644, .ignore_umask = tru
 struct server_version upgrade_files_version(const char *directory)
 {
 	struct server_version version;
-	char path[PATH_MAX], text[NOTE_BYTES];
+	char text[NOTE_BYTES];
 
-	snprintf(path, sizeof(path), "%s/version", directory);
-	if (small_file_read(AT_FDCWD, path, text, sizeof(text)) < 0 && errno == ENOENT)
+	if (small_file_readf(text, sizeof(text), "%s/version", directory) < 0 && errno == ENOENT)
 		return first;
 	if (sscanf(text, "%15[0-9.] %" SCNd64, version.number, &version.program) != 2)
 		return (struct server_version){.program = -1};
