@@ -13,12 +13,20 @@
 #include <stdio.h>
 
 /* Without "." and "..". */
-#define FOR_EACH_ENTRY(it, directory) \
-	for ([[gnu::cleanup(each_entry_end)]] struct each_entry it = {.in = (directory)}; each_entry_next(&(it));)
+#define FOR_EACH_ENTRY(it, directory)                                                     \
+	for ([[gnu::cleanup(each_entry_end)]] struct each_entry it = {.in = (directory)}; \
+	     each_entry_next(&(it));)
 
 /* Lines of any length, so not of a file that a site writes. */
-#define FOR_EACH_LINE(it, file) \
-	for ([[gnu::cleanup(each_line_end)]] struct each_line it = {.in = (file)}; each_line_next(&(it));)
+#define FOR_EACH_LINE(it, file)                                                    \
+	for ([[gnu::cleanup(each_line_end)]] struct each_line it = {.in = (file)}; \
+	     each_line_next(&(it));)
+
+/* Over the `bytes` that one read(2) of inotify has put into `buffer`; none for -1. */
+#define FOR_EACH_EVENT(it, buffer, bytes)                             \
+	for (const struct inotify_event *it = (const void *)(buffer); \
+	     (const char *)(it) - (buffer) < (bytes);                 \
+	     (it) = (const void *)((it)->name + (it)->len))
 
 struct each_entry {
 	DIR *in;

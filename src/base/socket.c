@@ -29,8 +29,7 @@ int socket_connect(const char *path)
 
 int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s)
 {
-	const struct sockaddr_in target = {
-		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = address};
+	const struct sockaddr_in target = socket_address(address.s_addr, port);
 	const struct timeval timeout = {.tv_sec = timeout_s};
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -46,8 +45,7 @@ int socket_connect_tcp(struct in_addr address, uint16_t port, int timeout_s)
 
 int socket_listen_tcp(in_addr_t address, uint16_t port, int backlog)
 {
-	const struct sockaddr_in here = {
-		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = address};
+	const struct sockaddr_in here = socket_address(address, port);
 	const int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 	if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&

@@ -7,6 +7,13 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+/* `port`: in host order. */
+[[nodiscard]] static inline struct sockaddr_in socket_address(in_addr_t address, uint16_t port)
+{
+	return (struct sockaddr_in){
+		.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = address};
+}
+
 /* A blocking stream to whoever listens at that path. -1 with errno. */
 [[nodiscard]] int socket_connect(const char *path);
 /* A blocking TCP connection on which no call waits longer than `timeout_s`. -1 with errno. */

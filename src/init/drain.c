@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "src/base/log.h"
+#include "src/base/socket.h"
 #include "src/init/cluster.h"
 #include "src/init/instance.h"
 #include "src/process/clients.h"
@@ -46,9 +47,8 @@ static bool resting_site_has_clients(struct clients_snapshot *snapshot)
 	for (unsigned port = 0; port <= UINT16_MAX; port++) {
 		if (!(view->cluster->resting_ports[port / 8] >> port % 8 & 1))
 			continue;
-		const struct sockaddr_in address = {.sin_family = AF_INET,
-						    .sin_port = htons((uint16_t)port),
-						    .sin_addr = view->self->address.address};
+		const struct sockaddr_in address =
+			socket_address(view->self->address.address.s_addr, (uint16_t)port);
 		memcpy(&listen.address, &address, sizeof(address));
 		if (clients_remote(snapshot, &listen) != 0)
 			return true; /* or not known */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/init/main_process.h"
 #include "src/init/supervise.h"
@@ -279,12 +280,8 @@ static void files_ready(struct watch *watch, uint32_t events)
 	for (size_t i = 0; i < sv->count; i++) {
 		struct instance *instance = sv->instance[i];
 		bool look = false;
-		for (ssize_t at = 0; at < n && !look;) {
-			const struct inotify_event *event =
-				(const struct inotify_event *)(const void *)(buffer.bytes + at);
-			look = concerns(instance, event);
-			at += (ssize_t)(sizeof(*event) + event->len);
-		}
+		FOR_EACH_EVENT (event, buffer.bytes, n)
+			look = look || concerns(instance, event);
 		if (look)
 			look_for_file(instance);
 	}

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "src/base/clock.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/small_file.h"
@@ -174,17 +175,15 @@ static int step_run(const char *what, int (*work)(const void *argument), const v
 /* "NAME[PID] (STATE)" of those that are left, kernel threads and dead ones aside. */
 static void name_processes(char *text, size_t bytes)
 {
-	DIR *proc = opendir("/proc");
 	size_t named = 0, used = 0, more = 0;
-	struct dirent *entry;
 
 	text[0] = '\0';
-	while (proc && (entry = readdir(proc))) {
+	FOR_EACH_ENTRY (entry, opendir("/proc")) {
 		char stat[256], name[32], state;
 		int pid, parent;
-		if (!isdigit((unsigned char)entry->d_name[0]))
+		if (!isdigit((unsigned char)entry.name[0]))
 			continue;
-		small_file_readf(stat, sizeof(stat), "/proc/%s/stat", entry->d_name);
+		small_file_readf(stat, sizeof(stat), "/proc/%s/stat", entry.name);
 		char *end = strrchr(stat, ')');
 		if (!end || sscanf(stat, "%d (%31[^)]", &pid, name) != 2 ||
 		    sscanf(end, ") %c %d", &state, &parent) != 2 || pid == getpid() || pid == 2 ||
@@ -196,8 +195,6 @@ static void name_processes(char *text, size_t bytes)
 			used += (size_t)snprintf(text + used, bytes - used, " %s[%d] (%c)", name,
 						 pid, state);
 	}
-	if (proc)
-		closedir(proc);
 	if (more)
 		snprintf(text + used, bytes - used, " and %zu more", more);
 }

@@ -326,9 +326,7 @@ static void leave(struct teller *t)
 
 static void try(struct teller *t)
 {
-	const struct sockaddr_in to = {.sin_family = AF_INET,
-				       .sin_addr = t->node.address.address,
-				       .sin_port = htons(CHANGES_PORT)};
+	const struct sockaddr_in to = socket_address(t->node.address.address.s_addr, CHANGES_PORT);
 
 	t->fd = socket_reserved(htonl(INADDR_ANY), SOCK_NONBLOCK);
 	if (t->fd < 0)

@@ -48,8 +48,7 @@ static bool answers_others(struct in_addr server)
 {
 	const uint32_t call[] = {
 		htonl(0x80000000u | 40), htonl(1), 0, htonl(2), htonl(NFS), htonl(4)};
-	const struct sockaddr_in to = {
-		.sin_family = AF_INET, .sin_port = htons(NFS_PORT), .sin_addr = server};
+	const struct sockaddr_in to = socket_address(server.s_addr, NFS_PORT);
 	const struct timeval most = {.tv_sec = ANSWER_S};
 	uint8_t message[44] = {0}, answer[8];
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -33,6 +33,7 @@
 #include "src/base/bytes.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
+#include "src/base/socket.h"
 #include "src/kernel/netlink.h"
 #include "src/kernel/tcp_abort.h"
 #include "src/kernel/tcp_look.h"
@@ -597,10 +598,9 @@ static int find_all(struct desk *desk, const struct worker_context *context)
 
 static int open_others(const struct worker_context *context)
 {
-	const struct sockaddr_in local = {
-		.sin_family = AF_INET,
-		.sin_port = htons((uint16_t)(context->cluster->gossip_port + 1)),
-		.sin_addr = context->self->address.address};
+	const struct sockaddr_in local =
+		socket_address(context->self->address.address.s_addr,
+			       (uint16_t)(context->cluster->gossip_port + 1));
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
 	if (fd >= 0 && bind(fd, (const struct sockaddr *)&local, sizeof(local)) == 0)

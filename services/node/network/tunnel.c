@@ -16,6 +16,7 @@
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/random.h"
+#include "src/base/socket.h"
 #include "src/cli/client.h"
 #include "src/worker/alarms.h"
 
@@ -48,9 +49,8 @@ static uint32_t route_mtu(const struct worker_context *context)
 	uint32_t least = cluster->node_count == 1 ? PATH_MTU_MIN : 0;
 
 	for (size_t i = 0; i < cluster->node_count; i++) {
-		const struct sockaddr_in to = {.sin_family = AF_INET,
-					       .sin_port = htons(network_settings(cluster)->port),
-					       .sin_addr = cluster->node[i].endpoint};
+		const struct sockaddr_in to = socket_address(cluster->node[i].endpoint.s_addr,
+							     network_settings(cluster)->port);
 		const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 		uint32_t mtu = 0;
 		if (fd < 0)
@@ -73,8 +73,7 @@ static void send_probe(const struct tunnel *tunnel, struct in_addr peer, bool is
 		       uint16_t bytes)
 {
 	static struct probe packet[PATH_MTU_MAX / sizeof(struct probe)];
-	const struct sockaddr_in to = {
-		.sin_family = AF_INET, .sin_port = htons(PROBE_PORT), .sin_addr = peer};
+	const struct sockaddr_in to = socket_address(peer.s_addr, PROBE_PORT);
 
 	packet[0] = (struct probe){htons(is_response), htons(bytes)};
 	sendto(tunnel->probes, packet, is_response ? sizeof(packet[0]) : bytes, 0,

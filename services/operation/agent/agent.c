@@ -110,14 +110,8 @@ static void abandon(struct port *port)
 {
 	if (port->child > 0) {
 		kill(port->child, SIGTERM);
-		struct epoll_event event;
-		int gone = epoll_create1(EPOLL_CLOEXEC);
-		struct epoll_event wanted = {.events = EPOLLIN};
-		if (gone < 0 || epoll_ctl(gone, EPOLL_CTL_ADD, port->pidfd, &wanted) < 0 ||
-		    epoll_wait(gone, &event, 1, TERMINATION_MS) < 1)
+		if (poll(&(struct pollfd){port->pidfd, POLLIN, 0}, 1, TERMINATION_MS) < 1)
 			kill(port->child, SIGKILL);
-		if (gone >= 0)
-			close(gone);
 		subprocess_wait(port->child);
 		close(port->pidfd);
 		record_result(&port->record, 128 + SIGTERM);

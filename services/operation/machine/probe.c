@@ -18,6 +18,7 @@
 #include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/base/socket.h"
 #include "src/config/cluster.h"
 #include "src/syntax/values.h"
 
@@ -69,9 +70,8 @@ static bool all_are_done(const struct probe *probe)
 static void send_to(const struct probe *probe, const struct peer *peer, size_t k,
 		    struct packet *packet, size_t bytes)
 {
-	const struct sockaddr_in to = {.sin_family = AF_INET,
-				       .sin_port = htons((uint16_t)probe->port[k]),
-				       .sin_addr = peer->address};
+	const struct sockaddr_in to =
+		socket_address(peer->address.s_addr, (uint16_t)probe->port[k]);
 
 	packet->is_done = has_results(probe);
 	sendto(probe->socket[k].fd, packet, bytes, 0, (const struct sockaddr *)&to, sizeof(to));

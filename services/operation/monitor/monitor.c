@@ -46,8 +46,7 @@ static void hang_up(struct connection *connection)
 static void dial(struct connection *connection, const struct cluster_node *self, in_addr_t address,
 		 uint64_t boot_id)
 {
-	const struct sockaddr_in to = {
-		.sin_family = AF_INET, .sin_port = htons(REPORT_PORT), .sin_addr.s_addr = address};
+	const struct sockaddr_in to = socket_address(address, REPORT_PORT);
 	const int fd = socket_reserved(self->address.address.s_addr, SOCK_NONBLOCK);
 
 	*connection = (struct connection){.fd = fd, .address = address, .boot_id = boot_id};

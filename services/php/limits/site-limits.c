@@ -205,13 +205,10 @@ static void limit_new_slices(const struct node *node)
 	const ssize_t bytes = read(node->new_cgroups, events, sizeof(events));
 	struct stat slice;
 
-	for (ssize_t at = 0; at < bytes;) {
-		const struct inotify_event *event = (const void *)(events + at);
-		at += (ssize_t)(sizeof(*event) + event->len);
+	FOR_EACH_EVENT (event, events, bytes)
 		if (event->len && slice_name(event->name) &&
 		    fstatat(dirfd(node->tree), event->name, &slice, 0) == 0)
 			limit_slice(node, slice_name(event->name), slice.st_ino);
-	}
 }
 
 /* Finds the slices, and sets their limits. */

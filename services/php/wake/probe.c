@@ -12,6 +12,7 @@
 #include "services/php/processes/process.h"
 #include "services/php/wake/steer.h"
 #include "src/base/fastcgi_call.h"
+#include "src/base/socket.h"
 #include "src/base/subprocess.h"
 #include "src/process/cgroup.h"
 
@@ -42,9 +43,7 @@ static size_t count_busy(int fd)
 
 static bool is_idle(const struct sockaddr_in *server)
 {
-	const struct sockaddr_in own = {.sin_family = AF_INET,
-					.sin_port = htons(STEER_UNSEEN),
-					.sin_addr = {htonl(INADDR_LOOPBACK)}};
+	const struct sockaddr_in own = socket_address(htonl(INADDR_LOOPBACK), STEER_UNSEEN);
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) < 0 ||

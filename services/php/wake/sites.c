@@ -17,6 +17,7 @@
 #include "src/base/replace.h"
 #include "src/base/run_directory.h"
 #include "src/base/small_file.h"
+#include "src/base/socket.h"
 #include "src/cli/client.h"
 #include "src/config/config.h"
 #include "src/kernel/meminfo.h"
@@ -47,9 +48,7 @@ static bool has_services(const struct sleeper *sleeper)
 
 struct sockaddr_in sites_address(const struct waker *w, const struct cluster_share *site)
 {
-	return (struct sockaddr_in){.sin_family = AF_INET,
-				    .sin_addr = w->context.self->address.address,
-				    .sin_port = htons(site->port)};
+	return socket_address(w->context.self->address.address.s_addr, site->port);
 }
 
 void sites_note_use(struct waker *w, const struct cluster_share *site)

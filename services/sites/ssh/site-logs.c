@@ -54,8 +54,7 @@ static void add_lines(struct log *log, FILE *from)
 
 static FILE *ask_node(const char *own, const char *address, const char *site)
 {
-	const struct sockaddr_in to = {
-		.sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr = {inet_addr(address)}};
+	const struct sockaddr_in to = socket_address(inet_addr(address), PORT);
 	const struct timeval patience = {.tv_sec = PATIENCE_S};
 	const int fd = socket_reserved(inet_addr(own), 0);
 

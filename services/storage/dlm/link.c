@@ -32,8 +32,7 @@ static int derive_key(uint8_t key[32], const uint8_t secret_key[KEY_BYTES],
 
 static struct sockaddr_in address_of(const struct cluster_node *node, uint16_t port)
 {
-	return (struct sockaddr_in){
-		.sin_family = AF_INET, .sin_addr = node->address.address, .sin_port = htons(port)};
+	return socket_address(node->address.address.s_addr, port);
 }
 
 static int open_listener(struct link *link)

@@ -22,6 +22,7 @@
 
 #include "services/web/access-log/access-log.h"
 #include "services/web/access-log/feature.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/subprocess.h"
@@ -121,14 +122,11 @@ static void follow_opened(struct logs *all, int changes)
 	alignas(struct inotify_event) char events[4096];
 
 	for (ssize_t n = 0; (n = read(changes, events, sizeof(events))) > 0;)
-		for (const char *at = events; !all->single && at < events + n;) {
-			const struct inotify_event *event = (const void *)at;
+		FOR_EACH_EVENT (event, events, all->single ? 0 : n)
 			if (event->mask & IN_Q_OVERFLOW)
 				follow_existing(all);
 			else if (event->len > 0)
 				follow(all, event->name);
-			at += sizeof(*event) + event->len;
-		}
 }
 
 static int run_child(const void *log)

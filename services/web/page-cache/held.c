@@ -13,6 +13,7 @@
 
 #include "services/web/page-cache/feature.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/tree.h"
 
@@ -145,8 +146,7 @@ void held_update(const struct cluster *cluster)
 	alignas(struct inotify_event) char events[4096];
 
 	for (ssize_t n = 0; (n = read(changes, events, sizeof(events))) > 0;)
-		for (const char *at = events; at < events + n;) {
-			const struct inotify_event *event = (const void *)at;
+		FOR_EACH_EVENT (event, events, n) {
 			struct watch *watch = find(event->wd);
 			if (event->mask & IN_Q_OVERFLOW)
 				recount(cluster);
@@ -154,7 +154,6 @@ void held_update(const struct cluster *cluster)
 				add_new_page(watch, -1, event->name, 0);
 			else if (watch)
 				forget(watch);
-			at += sizeof(*event) + event->len;
 		}
 }
 

@@ -55,9 +55,7 @@ static bool parse(const char *text, struct sample *s)
 static int request(const struct sample *s)
 {
 	const struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr = {inet_addr(PROXY)}};
-	const struct sockaddr_in to = {.sin_family = AF_INET,
-				       .sin_port = htons(HTTP_PORT),
-				       .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	const struct sockaddr_in to = socket_address(htonl(INADDR_LOOPBACK), HTTP_PORT);
 	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	char text[2 * sizeof(*s)];
 	const int length = snprintf(text, sizeof(text),
@@ -82,9 +80,8 @@ static void tell_others(const struct worker_context *context, const char *text)
 {
 	for (size_t i = 0; i < context->cluster->node_count; i++) {
 		const struct cluster_node *node = &context->cluster->node[i];
-		const struct sockaddr_in to = {.sin_family = AF_INET,
-					       .sin_port = htons(PURGE_PORT),
-					       .sin_addr = node->address.address};
+		const struct sockaddr_in to =
+			socket_address(node->address.address.s_addr, PURGE_PORT);
 		if (node != context->self && strcmp(node->role, "web") == 0)
 			sendto(SAMPLES, text, strlen(text), MSG_DONTWAIT,
 			       (const struct sockaddr *)&to, sizeof(to));

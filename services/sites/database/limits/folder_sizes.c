@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "src/base/clock.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 
 #define INODE_BYTES 4096 /* OCFS2 has a block for each file */
@@ -164,12 +165,9 @@ static void measure_changed(struct folder_size *folder, size_t count)
 	const ssize_t length = events < 0 ? 0 : read(events, buffer, sizeof(buffer));
 
 	batch++;
-	for (ssize_t at = 0; at < length;) {
-		const struct inotify_event *event = (const void *)(buffer + at);
+	FOR_EACH_EVENT (event, buffer, length)
 		for (size_t i = 0; i < count; i++)
 			apply_event(&folder[i], event, batch);
-		at += (ssize_t)(sizeof(*event) + event->len);
-	}
 }
 
 static bool measure_next(struct folder_size *folder)
