@@ -9,7 +9,6 @@
  *
  * Other programs run it by a link with another name: the `hooks` of src/feature/feature.h.
  */
-#include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <unistd.h>

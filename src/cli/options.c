@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/base/log.h"
 #include "src/base/option.h"
 #include "src/cli/answer.h"
 #include "src/cli/site_arguments.h"

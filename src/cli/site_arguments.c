@@ -1,6 +1,5 @@
 #include "src/cli/site_arguments.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "src/cli/client.h"

@@ -1,7 +1,6 @@
 #include "src/clusterfile/sections.h"
 
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "src/syntax/host.h"

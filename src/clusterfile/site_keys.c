@@ -1,7 +1,6 @@
 #include "src/clusterfile/site_keys.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "src/syntax/values.h"
 

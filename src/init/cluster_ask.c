@@ -1,5 +1,4 @@
 /* What conditions, and people, ask of the cluster: docs in cluster.h. */
-#include <stdio.h>
 #include <string.h>
 
 #include "src/init/cluster.h"

@@ -6,7 +6,6 @@
 
 #include "src/base/log.h"
 #include "src/init/instance.h"
-#include "src/init/links.h"
 #include "src/init/log_link.h"
 #include "src/init/ready.h"
 #include "src/process/clients.h"

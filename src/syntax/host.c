@@ -5,8 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/syntax/values.h"
-
 #define LABEL_MAX 63
 
 static bool is_ascii(const char *text)

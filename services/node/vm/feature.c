@@ -6,7 +6,6 @@
 #include "src/cli/commands.h"
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
-#include "src/syntax/values.h"
 
 struct vm_settings {
 	const char **host; /* of each node; NULL: no node has one */

@@ -23,7 +23,6 @@
 #include "src/base/tree.h"
 #include "src/site/served.h"
 #include "src/site/sessions.h"
-#include "src/syntax/values.h"
 
 #define JOURNAL	 "journal"
 #define OLD_DUMP "old/" STATE_DUMP

@@ -1,6 +1,5 @@
 #include "services/operation/backup/exclude.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>

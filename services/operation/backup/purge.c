@@ -1,5 +1,4 @@
 /* `site purge`. The site's directory goes last, so an interrupted purge can be repeated. */
-#include <stdio.h>
 
 #include "services/operation/backup/changeover.h"
 #include "services/operation/backup/jobs.h"

@@ -10,7 +10,6 @@
 #include <sys/param.h>
 
 #include "services/operation/backup/changeover.h"
-#include "services/operation/backup/repository.h"
 #include "services/operation/backup/request.h"
 #include "services/operation/backup/schedule.h"
 #include "services/operation/backup/task.h"

@@ -4,7 +4,6 @@
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "services/operation/backup/task.h"
 #include "services/sites/database/accounts/accounts.h"

@@ -7,7 +7,6 @@
 #include "services/operation/dashboard/markup.h"
 #include "services/operation/monitor/history.h"
 #include "services/web/access-log/traffic.h"
-#include "src/cli/client.h"
 #include "src/site/site.h"
 
 #define EVENTS_SHOWN 10

@@ -20,7 +20,6 @@
 #include "src/cli/verbs.h"
 #include "src/process/landlock.h"
 #include "src/site/served.h"
-#include "src/site/site.h"
 #include "src/syntax/moment.h"
 
 struct target {

@@ -1,7 +1,6 @@
 /* The kernel's first program on a node with a disk of its own. It ends by executing /init. */
 #include <dirent.h>
 #include <fnmatch.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

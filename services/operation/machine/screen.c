@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "services/operation/machine/feature.h"
 #include "services/operation/operator/feature.h"

@@ -1,7 +1,6 @@
 /* Worker `@history DIRECTORY`: each data node writes all events that it knows to a file of its own. */
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "services/operation/monitor/feature.h"

@@ -1,7 +1,6 @@
 /* Worker `@monitor`: records this node's events, and sends its report to the collectors. */
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,7 +10,6 @@
 #include "services/operation/monitor/observe.h"
 #include "services/operation/monitor/report.h"
 #include "src/base/buffer.h"
-#include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
 #include "src/worker/worker.h"

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/site/site.h"
 #include "src/worker/events.h"
 
 #define CURRENT_S	 45

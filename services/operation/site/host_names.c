@@ -7,7 +7,6 @@
 #include "services/web/lighttpd/site.h"
 #include "src/base/log.h"
 #include "src/syntax/host.h"
-#include "src/syntax/lines.h"
 
 #define CLASH "%s takes the host name %s from the site %s"
 

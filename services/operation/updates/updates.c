@@ -7,7 +7,6 @@
  * The lists' signatures are not checked: nothing is installed from them. A forged list can raise this
  * alarm, or hide it until the image is old.
  */
-#include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <sysexits.h>

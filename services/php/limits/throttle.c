@@ -4,10 +4,8 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "src/base/log.h"
-#include "src/base/tree.h"
 #include "src/kernel/kernel_file.h"
 #include "src/process/cgroup.h"
 

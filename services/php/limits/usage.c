@@ -1,7 +1,6 @@
 #include "services/php/limits/usage.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "src/worker/alarms.h"
 

@@ -1,5 +1,4 @@
 /* supervisor ps SITE: the processes in the site's slice on this node (src/process/cgroup.h). */
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -7,7 +7,6 @@
  * What was due while no node could run it, for an hour at most, is begun once by the next one. A
  * task that its machine took along is not repeated before its time: half a newsletter was sent.
  */
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>

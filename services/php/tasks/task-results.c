@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "services/node/outgoing/feature.h"
 #include "services/php/tasks/crontab.h"

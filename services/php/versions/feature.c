@@ -1,6 +1,5 @@
 #include "services/php/versions/feature.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 

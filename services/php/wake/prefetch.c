@@ -6,7 +6,6 @@
  * site's limits, and keeps nothing that it reads.
  */
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -9,7 +9,6 @@
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
-#include "src/syntax/values.h"
 
 struct database_settings {
 	struct reference server; /* its service address */

@@ -1,6 +1,5 @@
 #include "services/sites/import/unit.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "src/syntax/lines.h"

@@ -6,7 +6,6 @@
 #include "services/sites/mail/feature.h"
 #include "services/web/lighttpd/site.h"
 #include "src/syntax/mail.h"
-#include "src/syntax/values.h"
 
 #define BLANKS	       " \t\n"
 #define DOMAIN_LETTERS ALPHANUMERIC "-._"

@@ -12,7 +12,6 @@
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
 #include "src/base/tree.h"
-#include "src/config/cluster.h"
 #include "src/site/site.h"
 
 #define SSH_KEYGEN "/usr/bin/ssh-keygen"

@@ -4,7 +4,6 @@
  * removed sites from a user that is used again (release.h).
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

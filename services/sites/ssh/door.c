@@ -10,7 +10,6 @@
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/site/wake.h"
-#include "src/syntax/host.h"
 #include "src/worker/handover.h"
 
 /* The lines "=HOST SITE" have the short name of a renamed site. */

@@ -5,7 +5,6 @@
 #include "services/sites/ssh/ssh_key.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
-#include "src/syntax/values.h"
 
 static bool set_backup_key(struct parser *parser, const struct place *place, const char *value)
 {

@@ -12,7 +12,6 @@
  * A socket with another port than PORT is for the balancers, which send such a header themselves.
  */
 #include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <poll.h>

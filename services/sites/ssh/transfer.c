@@ -21,7 +21,6 @@
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/subprocess.h"
-#include "src/config/cluster.h"
 #include "src/process/landlock.h"
 #include "src/site/site_mode.h"
 #include "src/worker/clients.h"

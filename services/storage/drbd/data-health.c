@@ -8,7 +8,6 @@
  */
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/statvfs.h>
 
 #include "services/storage/drbd/data_judge.h"

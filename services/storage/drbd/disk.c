@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "services/storage/drbd/drbd.h"
-#include "services/storage/drbd/fence_local.h"
 #include "services/storage/drbd/metadata.h"
 #include "services/storage/drbd/sizes.h"
 #include "src/base/log.h"

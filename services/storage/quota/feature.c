@@ -2,7 +2,6 @@
 
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
-#include "src/syntax/values.h"
 #include "src/clusterfile/site_keys.h"
 
 #define AT(member) offsetof(struct quota_site, member)

@@ -20,7 +20,6 @@
 #include "src/base/log.h"
 #include "src/base/str.h"
 #include "src/base/tree.h"
-#include "src/service/notify_message.h"
 #include "src/site/budget.h"
 #include "src/site/owners.h"
 #include "src/site/quarantine.h"

@@ -32,7 +32,6 @@
 #include "src/site/serving.h"
 #include "src/syntax/values.h"
 #include "src/worker/alarms.h"
-#include "src/worker/text.h"
 #include "src/worker/worker.h"
 
 #define TICK_MS	       5000

@@ -6,11 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "services/storage/scrub/extents.h"
 #include "src/base/descriptor.h"
-#include "src/base/log.h"
 #include "src/base/tree.h"
 
 #define BATCH_FILES 100

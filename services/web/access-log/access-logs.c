@@ -12,7 +12,6 @@
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>

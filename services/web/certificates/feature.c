@@ -10,7 +10,6 @@
 #include "src/cli/verbs.h"
 #include "src/clusterfile/sections.h"
 #include "src/clusterfile/variables.h"
-#include "src/syntax/values.h"
 
 #define ROOT_BYTES_MAX 4096
 

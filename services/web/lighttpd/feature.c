@@ -1,7 +1,6 @@
 #include "services/web/lighttpd/feature.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <search.h>
 

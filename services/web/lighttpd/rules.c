@@ -7,7 +7,6 @@
 #include "services/web/lighttpd/feature.h"
 #include "services/php/apache/feature.h"
 #include "services/php/php-cgi/feature.h"
-#include "src/syntax/values.h"
 
 static void put_rule(FILE *out, const char *key, const char *value)
 {

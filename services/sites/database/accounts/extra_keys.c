@@ -3,14 +3,12 @@
 #include <ctype.h>
 #include <search.h>
 #include <string.h>
-#include <strings.h>
 
 #include "services/sites/database/accounts/credentials.h"
 #include "services/sites/database/accounts/extra.h"
 #include "services/sites/database/accounts/relay.h"
 #include "services/sites/database/feature.h"
 #include "src/clusterfile/site_keys.h"
-#include "src/syntax/values.h"
 
 #define HASH_DIGITS 40
 #define RELAY_PORT  7789 /* a site cannot connect to it by itself: deny-ports of php-cgi@ */

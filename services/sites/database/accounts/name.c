@@ -1,6 +1,5 @@
 #include "services/sites/database/accounts/name.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

@@ -1,6 +1,5 @@
 #include "services/sites/database/limits/reserve.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <sys/param.h>

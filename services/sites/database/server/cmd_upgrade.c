@@ -14,7 +14,6 @@
 
 #include "services/sites/database/client.h"
 #include "services/sites/database/dumps/dump.h"
-#include "services/sites/database/feature.h"
 #include "services/sites/database/server/upgrade.h"
 #include "src/base/dirname.h"
 #include "src/base/log.h"
