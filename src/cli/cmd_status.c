@@ -154,12 +154,10 @@ static void each(void *owner, const struct control_record *record)
 	struct printer *p = owner;
 
 	if (record->type == CONTROL_NODE_RECORD) {
-		/* A supervising process of an earlier release sends only the short one. */
-		const char *alarm = record->alarm[0] ? record->alarm : record->node.alarm;
 		if (p->json)
-			json_node(p, &record->node, alarm);
+			json_node(p, &record->node, record->alarm);
 		else
-			print_node(&record->node, alarm);
+			print_node(&record->node, record->alarm);
 		p->services = true;
 	} else if (record->type == CONTROL_SERVICE_RECORD && is_asked(p, record->service.name)) {
 		if (p->json)

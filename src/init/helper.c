@@ -134,8 +134,7 @@ static int start(struct helper *helper, const struct helper_run *run, const char
 	if (sv->cgroups.fd < 0 && !run->starts_nothing)
 		helper->leader = spawned.pid;
 	/* It is not reaped behind our back: its number is good until then. */
-	if (spawned.pidfd >= 0)
-		close(spawned.pidfd);
+	fd_close(spawned.pidfd, 0);
 	helper->pid = spawned.pid;
 	helper->error_fd = spawned.error_fd;
 	return 0;

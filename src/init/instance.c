@@ -368,8 +368,7 @@ static void begin(struct instance *instance, enum purpose purpose)
 
 static void close_one(int fd)
 {
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 }
 
 /* `channel`, `gate`, `ready_fd`: its ends of these, or -1; closed here. */

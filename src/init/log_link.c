@@ -67,8 +67,7 @@ void log_link_write(const struct instance *instance, const char *line)
 	int fd = instance->log_write < 0 ? -1 : open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0 || write(fd, line, bytes) != (ssize_t)bytes)
 		log_warnx("%s: %.*s", instance->def->name, (int)bytes - 1, line);
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 }
 
 static void begin_to_read(struct supervisor *sv, struct instance *log)

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -61,8 +60,7 @@ static const char *recognize(struct instance *instance, pid_t pid, int pidfd)
 	int kept = pidfd >= 0 ? fcntl(pidfd, F_DUPFD_CLOEXEC, 0) : -1;
 
 	if (instance->recognizer > 0 || kept < 0) {
-		if (kept >= 0)
-			close(kept);
+		fd_close(kept, 0);
 		return instance->candidate == pid ? main_process_pending : "is no process of it";
 	}
 	instance->recognizer = sweep_recognize(
@@ -112,8 +110,7 @@ static const char *hand_over(struct instance *instance, pid_t pid, int pidfd)
 		return "cannot be held for want of descriptors";
 	}
 	main_process_over(instance);
-	if (instance->pidfd >= 0)
-		close(instance->pidfd);
+	fd_close(instance->pidfd, 0);
 	instance->pid = pid;
 	instance->pidfd = pidfd;
 	instance->main.fd = watched;
@@ -150,8 +147,7 @@ const char *main_process_adopt(struct instance *instance, pid_t pid)
 		why = "cannot be watched: this kernel has no pidfds";
 	if (!why)
 		return hand_over(instance, pid, pidfd);
-	if (pidfd >= 0)
-		close(pidfd);
+	fd_close(pidfd, 0);
 	return why;
 }
 

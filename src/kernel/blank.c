@@ -1,6 +1,5 @@
 #include "src/kernel/blank.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <stdbool.h>

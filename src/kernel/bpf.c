@@ -148,8 +148,7 @@ bool bpf_shared_exists(int cgroup_fd, struct bpf_shared which)
 {
 	const int program = open_shared(cgroup_fd, which, BPF_OBJ_NAME_LEN);
 
-	if (program >= 0)
-		close(program);
+	fd_close(program, 0);
 	return program >= 0;
 }
 

@@ -178,8 +178,7 @@ static int open_tree(struct cgroup_tree *tree)
 /* Without the tree itself there is nothing to be had from its parent. */
 static void forget_parent(struct cgroup_tree *tree)
 {
-	if (tree->parent_fd >= 0)
-		close(tree->parent_fd);
+	fd_close(tree->parent_fd, 0);
 	free(tree->parent);
 	tree->parent_fd = -1;
 	tree->parent = NULL;

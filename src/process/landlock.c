@@ -116,10 +116,8 @@ static int allow_reading(int rules, uint64_t handled, const char *directory, con
 	if (fd >= 0)
 		result = allow_file(rules, handled, FILE_READ, fd);
 	int error = errno;
-	if (fd >= 0)
-		close(fd);
-	if (parent >= 0)
-		close(parent);
+	fd_close(fd, 0);
+	fd_close(parent, 0);
 	errno = error;
 	return result;
 }

@@ -171,8 +171,7 @@ static int adopt(void *owner, int folder, const struct dirent *entry, int depth)
 		else
 			log_warn("take a log or dump of user %u out of its quota", a->user);
 	}
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 	return ++a->names == NAMES_MAX;
 }
 

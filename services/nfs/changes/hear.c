@@ -475,8 +475,7 @@ int changes_hear(const char *directory)
 			turn(&h);
 		for (size_t i = 0; i < h.count; i++)
 			leave(&h.teller[i]);
-		if (h.members >= 0)
-			close(h.members);
+		fd_close(h.members, 0);
 		h.said[0] = '\0';
 		worker_status("no site has balance = sticky");
 		follow_signals(&h, -1);

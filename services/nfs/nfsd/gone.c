@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/base/str.h"
@@ -64,7 +65,6 @@ static bool give_up(const char *control, const char *name, const struct cluster_
 int gone_look(const char *control, const struct cluster *cluster, const bool *dead)
 {
 	char path[256];
-	struct dirent *entry;
 	struct gone_client client;
 	bool left = false;
 
@@ -72,17 +72,14 @@ int gone_look(const char *control, const struct cluster *cluster, const bool *de
 		return -1;
 	snprintf(path, sizeof(path), "%s/clients", control);
 	DIR *directory = opendir(path);
-	if (directory == NULL) {
+	if (directory == NULL)
 		log_warn("read %s", path);
-		return -1;
-	}
-	while ((entry = readdir(directory)) != NULL) {
-		if (entry->d_name[0] == '.' || !read_client(control, entry->d_name, &client))
+	FOR_EACH_ENTRY (entry, directory) {
+		if (!read_client(control, entry.name, &client))
 			continue;
 		const struct cluster_node *node = dead_node(cluster, dead, client.address);
-		if (node != NULL && !give_up(control, entry->d_name, node, client.silent_s))
+		if (node != NULL && !give_up(control, entry.name, node, client.silent_s))
 			left = true;
 	}
-	closedir(directory);
 	return left ? GONE_LOOK_MS : -1;
 }

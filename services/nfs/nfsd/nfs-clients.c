@@ -181,8 +181,7 @@ static int keep_question(struct server *server, const char *path)
 			    0);
 	if (kept == MAP_FAILED)
 		log_warn("keep questions in %s", path);
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 	server->question = kept;
 	return kept == MAP_FAILED ? -1 : 0;
 }

@@ -182,12 +182,10 @@ static void start_command(struct port *port, char *payload, size_t length, bool 
 	if (child == 0)
 		become(argv, input[0], (const int(*)[2])pipes);
 	int error = errno;
-	if (input[0] >= 0)
-		close(input[0]);
+	fd_close(input[0], 0);
 	port->input = input[1];
 	for (int i = 0; i < STREAMS; i++)
-		if (pipes[i][1] >= 0)
-			close(pipes[i][1]);
+		fd_close(pipes[i][1], 0);
 	if (child > 0) {
 		port->pidfd = (int)syscall(SYS_pidfd_open, child, 0);
 		if (port->pidfd >= 0) {
@@ -212,8 +210,7 @@ static void start_command(struct port *port, char *payload, size_t length, bool 
 	}
 	fd_drop(&port->input);
 	for (int i = 0; i < STREAMS; i++)
-		if (pipes[i][0] >= 0)
-			close(pipes[i][0]);
+		fd_close(pipes[i][0], 0);
 	record_result(&port->record, 1);
 	refuse(port, "cannot start a process: %s", strerror(error));
 }
@@ -228,8 +225,7 @@ static void start_reading(struct port *port, const char *path)
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &info) < 0) {
 		refuse(port, "%s: %s", path, strerror(errno));
-		if (fd >= 0)
-			close(fd);
+		fd_close(fd, 0);
 		return;
 	}
 	if (!S_ISREG(info.st_mode) || info.st_size > AGENT_FILE_MAX) {

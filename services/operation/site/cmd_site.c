@@ -54,16 +54,15 @@ static uint32_t choose_user(const struct cluster *cluster, const char *name)
 		return 0;
 	}
 	memset(taken, 0, sizeof(taken));
-	for (const struct dirent *entry = NULL; (entry = readdir(data));) {
-		if (fstatat(dirfd(data), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+	FOR_EACH_ENTRY (entry, data) {
+		if (fstatat(entry.directory, entry.name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
 		    st.st_uid > SITE_USER_MAX)
 			continue;
-		if (strcmp(entry->d_name, name) == 0)
+		if (strcmp(entry.name, name) == 0)
 			former = st.st_uid;
 		else
 			taken[st.st_uid] = true;
 	}
-	closedir(data);
 	for (size_t i = 0; i < cluster->share_count; i++)
 		taken[cluster->share[i].user] = true;
 	if (former >= SITE_USER_MIN && !taken[former])

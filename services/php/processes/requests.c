@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/worker/text.h"
 
@@ -24,21 +25,19 @@ static void add(struct requests *requests, struct connection connection)
 static void read_table(struct requests *requests, const char *path, bool tcp)
 {
 	FILE *table = fopen(path, "re");
-	char line[512];
 
 	if (!table)
 		fatal("open %s", path);
-	while (fgets(line, sizeof(line), table)) {
+	FOR_EACH_LINE (line, table) {
 		struct connection c = {0};
 		unsigned state = 0;
-		if (tcp ? sscanf(line, "%*s %*x:%lx %*s %x %*s %*s %*s %*s %*s %lu", &c.port,
+		if (tcp ? sscanf(line.text, "%*s %*x:%lx %*s %x %*s %*s %*s %*s %*s %lu", &c.port,
 				 &state, &c.inode) == 3 &&
 				    state == TCP_OPEN
-			: sscanf(line, "%*s %*s %*s %*s %*s %x %lu", &state, &c.inode) == 2 &&
-				    state == UNIX_OPEN && strstr(line, APACHE_SOCKETS))
+			: sscanf(line.text, "%*s %*s %*s %*s %*s %x %lu", &state, &c.inode) == 2 &&
+				    state == UNIX_OPEN && strstr(line.text, APACHE_SOCKETS))
 			add(requests, c);
 	}
-	fclose(table);
 }
 
 /* The child of the service's first process that it descends from. NULL: its parent has left it. */

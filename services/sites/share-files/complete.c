@@ -1,6 +1,5 @@
 #include "services/sites/share-files/complete.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -150,16 +149,12 @@ static bool has_step(int root_fd, const char *share_name, const char *node)
 
 	snprintf(path, sizeof(path), FILLING "/%s", share_name);
 	const int fd = tree_open(root_fd, path);
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-	if (!dir)
-		return fd >= 0 && fd_close(fd, 1);
-	for (const struct dirent *entry = NULL; (entry = readdir(dir));) {
-		const char *at = strchr(entry->d_name, '@');
-		empty &= entry->d_name[0] == '.';
+	FOR_EACH_ENTRY (entry, directory_of(fd)) {
+		const char *at = strchr(entry.name, '@');
+		empty &= entry.name[0] == '.';
 		found |= at && strcmp(at + 1, node) == 0;
 	}
-	closedir(dir);
-	return found || empty;
+	return fd >= 0 && (found || empty);
 }
 
 void complete_recover_all(const struct worker_context *context, int root_fd)
@@ -180,8 +175,7 @@ void complete_recover_all(const struct worker_context *context, int root_fd)
 		    (share_fd >= 0 &&
 		     complete_recover(share_fd, filling_fd, name, context->self->name) < 0))
 			log_warn("%s: complete what was interrupted", name);
-		if (share_fd >= 0)
-			close(share_fd);
+		fd_close(share_fd, 0);
 		seed_unlock(root_fd, filling_fd, name);
 	}
 }

@@ -107,6 +107,5 @@ void make_ask(const char *address)
 	snprintf(request.address, sizeof(request.address), "%s", address);
 	if (fd < 0 || !socket_send_all(fd, &request, sizeof(request)))
 		log_warn("ask share-files for a share's directory");
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 }

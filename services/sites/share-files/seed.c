@@ -193,10 +193,8 @@ static int copy_seed(int filling_fd, const struct cluster_share *share, gid_t gr
 		log_warn("%s: rename the copy of its seed", share->name);
 	else
 		result = 0;
-	if (from_fd >= 0)
-		close(from_fd);
-	if (to_fd >= 0)
-		close(to_fd);
+	fd_close(from_fd, 0);
+	fd_close(to_fd, 0);
 	if (result == 0)
 		log_info("%s: %lu files of %s, %llu KiB, in %llu ms", share->name,
 			 progress.copy.done.files, files_site(share)->seed,

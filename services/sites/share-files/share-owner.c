@@ -76,8 +76,7 @@ static void change_alone(struct change *change, int directory_fd, const char *na
 {
 	const int fd = change_one(change, directory_fd, name);
 
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 }
 
 static tree_each change_entry;

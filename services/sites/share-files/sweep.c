@@ -14,6 +14,7 @@
 
 #include "services/sites/share-files/share-files.h"
 #include "src/base/descriptor.h"
+#include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/base/socket.h"
 #include "src/base/tree.h"
@@ -142,8 +143,7 @@ int sweep_serve(int client, const char *directory)
 		if (deleted > 0)
 			log_info("%s: %lu files that dead clients had deleted are gone",
 				 share->name, deleted);
-		if (fd >= 0)
-			close(fd);
+		fd_close(fd, 0);
 	}
 	return 0;
 }
@@ -189,27 +189,22 @@ void sweep_ask(const char *control, const char *address)
 {
 	static struct sweep_request request;
 	char path[300];
-	bool known = true;
 
 	request = (struct sweep_request){.kind = SHARE_FILES_SWEEP, .known_s = time(NULL)};
 	snprintf(request.address, sizeof(request.address), "%s", address);
 	snprintf(path, sizeof(path), "%s/clients", control);
 	DIR *clients = opendir(path);
-	for (struct dirent *entry; clients && known && (entry = readdir(clients));) {
-		if (entry->d_name[0] == '.')
-			continue;
-		snprintf(path, sizeof(path), "%s/clients/%.20s/states", control, entry->d_name);
-		known = read_states(path, &request);
+	bool known = clients != NULL;
+	FOR_EACH_ENTRY (entry, clients) {
+		snprintf(path, sizeof(path), "%s/clients/%.20s/states", control, entry.name);
+		known = known && read_states(path, &request);
 	}
-	if (clients)
-		closedir(clients);
-	if (!clients || !known) {
+	if (!known) {
 		log_warnx("what clients have open is not known: what the dead left stays");
 		return;
 	}
 	int fd = share_files_connect();
 	if (fd < 0 || !socket_send_all(fd, &request, sizeof(request)))
 		log_warn("ask share-files to clear up");
-	if (fd >= 0)
-		close(fd);
+	fd_close(fd, 0);
 }

@@ -234,8 +234,7 @@ static pid_t start_tar(const struct upload *u, int into_fd, const char *option, 
 								  .errors = err[1],
 								  .prepare = prepare_tar,
 								  .context = &place});
-	if (rules >= 0)
-		close(rules);
+	fd_close(rules, 0);
 	return child;
 }
 
@@ -438,10 +437,8 @@ static int fill_stage(struct upload *u)
 		   check_quota(u, stage_fd) == 0) {
 		result = syncfs(stage_fd) < 0 ? failed(u, "have it written to the disks") : 0;
 	}
-	if (above_fd >= 0)
-		close(above_fd);
-	if (into_fd >= 0)
-		close(into_fd);
+	fd_close(above_fd, 0);
+	fd_close(into_fd, 0);
 	return fd_close(stage_fd, result);
 }
 

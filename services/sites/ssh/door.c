@@ -25,7 +25,7 @@ static bool site_of(const char *user, char site[NAME_BYTES])
 
 static int print_keys(const char *user)
 {
-	char line[4096], site[NAME_BYTES];
+	char site[NAME_BYTES];
 
 	if (!site_of(user, site))
 		return 1;
@@ -36,10 +36,9 @@ static int print_keys(const char *user)
 		log_warn("open " DOOR_KEYS);
 		return 1;
 	}
-	while (fgets(line, sizeof(line), keys))
-		if (strncmp(line, site, length) == 0 && line[length] == ' ')
-			fputs(line + length + 1, stdout);
-	fclose(keys);
+	FOR_EACH_LINE (line, keys)
+		if (strncmp(line.text, site, length) == 0 && line.text[length] == ' ')
+			fputs(line.text + length + 1, stdout);
 	return 0;
 }
 

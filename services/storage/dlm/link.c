@@ -95,8 +95,7 @@ static void say_once(struct link *link, const char *what, int error)
 
 static void drop(struct link *link)
 {
-	if (link->fd >= 0)
-		close(link->fd);
+	fd_close(link->fd, 0);
 	if (link->state == LINK_UP)
 		link->lost = true;
 	link->fd = -1;

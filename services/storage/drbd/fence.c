@@ -12,12 +12,10 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -307,8 +305,7 @@ static void take_client(struct fencer *f)
 		f->client[i] = (struct client){.fd = fd};
 		return;
 	}
-	if (fd >= 0)
-		close(fd); /* it tries again */
+	fd_close(fd, 0); /* it tries again */
 }
 
 static int open_socket(struct fencer *f)

@@ -94,8 +94,7 @@ static void set_gate(struct gate *gate)
 				   : "",
 			     false);
 	gate->failed = fails;
-	if (program >= 0)
-		close(program);
+	fd_close(program, 0);
 }
 
 static void end_connections(const struct gate *gate, size_t i, bool unanswered)

@@ -58,9 +58,7 @@ static int spool_from(int from, const char *spool)
 	if (fd >= 0 && unlink(path) == 0 && copy(from, fd) && lseek(fd, 0, SEEK_SET) == 0)
 		return fd;
 	log_warn("copy the input to %s", spool);
-	if (fd >= 0)
-		close(fd);
-	return -1;
+	return fd_close(fd, -1);
 }
 
 int load_input_open(const char *path, const char *spool)
@@ -83,7 +81,5 @@ int load_input_open(const char *path, const char *spool)
 		log_warnx("%s: found a directory or a special file, expected a regular file", name);
 	else
 		result = spool_from(fd, spool);
-	if (fd >= 0)
-		close(fd);
-	return result;
+	return fd_close(fd, result);
 }

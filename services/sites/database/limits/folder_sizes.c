@@ -114,11 +114,9 @@ static void enqueue_all(struct folder_size *folder)
 
 	if (!dir && errno != ENOENT)
 		fatal("list %s", folder->path);
-	for (struct dirent *entry; dir && (entry = readdir(dir));)
-		if (entry->d_type != DT_DIR)
-			find_or_add(folder, entry->d_name);
-	if (dir)
-		closedir(dir);
+	FOR_EACH_ENTRY (entry, dir)
+		if (entry.type != DT_DIR)
+			find_or_add(folder, entry.name);
 	twalk(folder->files, enqueue);
 }
 
