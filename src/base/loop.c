@@ -1,11 +1,13 @@
 #include "src/base/loop.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "src/base/clock.h"
+#include "src/base/descriptor.h"
 #include "src/base/log.h"
 
 int loop_init(struct loop *loop)
@@ -24,6 +26,19 @@ static int control(struct loop *loop, int op, struct watch *watch, uint32_t even
 int loop_add(struct loop *loop, struct watch *watch, uint32_t events)
 {
 	return control(loop, EPOLL_CTL_ADD, watch, events);
+}
+
+int loop_add_pipe(struct loop *loop, struct watch *watch)
+{
+	int end[2];
+
+	if (pipe2(end, O_CLOEXEC) < 0)
+		return -1;
+	watch->fd = end[0];
+	if (fcntl(end[0], F_SETFL, O_NONBLOCK) == 0 && loop_add(loop, watch, EPOLLIN) == 0)
+		return end[1];
+	fd_drop(&watch->fd);
+	return fd_close(end[1], -1);
 }
 
 int loop_modify(struct loop *loop, struct watch *watch, uint32_t events)

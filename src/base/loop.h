@@ -22,6 +22,8 @@ struct loop {
 int loop_init(struct loop *loop);
 /* Watches watch->fd; the watch must stay where it is until loop_remove. -1 with errno. */
 int loop_add(struct loop *loop, struct watch *watch, uint32_t events);
+/* Watches a new pipe, and returns the end to write to. -1 with errno, and nothing is left open. */
+int loop_add_pipe(struct loop *loop, struct watch *watch);
 int loop_modify(struct loop *loop, struct watch *watch, uint32_t events);
 /* Stops watching and closes the descriptor; watch->fd becomes -1. Nothing happens if it is -1
  * already. */

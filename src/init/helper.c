@@ -1,7 +1,6 @@
 #include "src/init/helper.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,20 +83,6 @@ static int open_cgroup(struct helper *helper, const struct service_def *def, con
 	return -1;
 }
 
-/* Its end of the pipe; ours is watched. */
-static int open_output(struct helper *helper)
-{
-	int end[2];
-
-	if (pipe2(end, O_CLOEXEC) < 0)
-		return -1;
-	helper->output.fd = end[0];
-	if (fcntl(end[0], F_SETFL, O_NONBLOCK) < 0 ||
-	    loop_add(&helper->supervisor->loop, &helper->output, EPOLLIN) < 0)
-		return fd_close(end[1], -1);
-	return end[1];
-}
-
 static int start(struct helper *helper, const struct helper_run *run, const char **what)
 {
 	struct supervisor *sv = helper->supervisor;
@@ -106,7 +91,7 @@ static int start(struct helper *helper, const struct helper_run *run, const char
 	if (open_cgroup(helper, run->service, what) < 0)
 		return -1;
 	*what = "pipe";
-	int output = open_output(helper);
+	int output = loop_add_pipe(&helper->supervisor->loop, &helper->output);
 	if (output < 0)
 		return -1;
 	const struct spawn_context context = {

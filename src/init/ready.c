@@ -1,13 +1,11 @@
 #include "src/init/ready.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "src/base/descriptor.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
 #include "src/init/main_process.h"
@@ -48,18 +46,8 @@ static void became_ready(struct instance *instance)
 
 static int open_pipe(struct instance *instance, int *pass_fd)
 {
-	int end[2];
-
-	if (pipe2(end, O_CLOEXEC) < 0)
-		return -1;
-	instance->ready_pipe.fd = end[0];
-	if (fcntl(end[0], F_SETFL, O_NONBLOCK) == 0 &&
-	    loop_add(&instance->supervisor->loop, &instance->ready_pipe, EPOLLIN) == 0) {
-		*pass_fd = end[1];
-		return 0;
-	}
-	fd_drop(&instance->ready_pipe.fd);
-	return fd_close(end[1], -1);
+	*pass_fd = loop_add_pipe(&instance->supervisor->loop, &instance->ready_pipe);
+	return *pass_fd < 0 ? -1 : 0;
 }
 
 static void pipe_ready(struct watch *watch, uint32_t events)

@@ -1,12 +1,8 @@
 #include "services/node/check/http.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <string.h>
-
-static bool digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
 
 /* "HTTP/1.", digit, blank, three digits, blank, reason. The blank may lack with the reason, as many
  * servers have it. */
@@ -15,9 +11,10 @@ static bool status_line(const char *line, size_t length, unsigned *status)
 	static const char version[] = "HTTP/1.";
 	const size_t at = sizeof(version) - 1;
 
-	if (length < at + 5 || memcmp(line, version, at) != 0 || !digit(line[at]) ||
-	    line[at + 1] != ' ' || line[at + 2] < '1' || line[at + 2] > '9' ||
-	    !digit(line[at + 3]) || !digit(line[at + 4]))
+	if (length < at + 5 || memcmp(line, version, at) != 0 ||
+	    !isdigit((unsigned char)line[at]) || line[at + 1] != ' ' || line[at + 2] < '1' ||
+	    line[at + 2] > '9' || !isdigit((unsigned char)line[at + 3]) ||
+	    !isdigit((unsigned char)line[at + 4]))
 		return false;
 	if (length > at + 5 && line[at + 5] != ' ')
 		return false;
@@ -29,8 +26,7 @@ static bool status_line(const char *line, size_t length, unsigned *status)
 /* RFC 9110, 5.6.2: what a field's name is made of. */
 static bool token(char c)
 {
-	return digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-	       (c && strchr("!#$%&'*+-.^_`|~", c));
+	return isalnum((unsigned char)c) || (c && strchr("!#$%&'*+-.^_`|~", c));
 }
 
 static bool field_line(const char *line, size_t length)

@@ -32,6 +32,7 @@
 #include "src/kernel/knock.h"
 #include "src/kernel/tcp_abort.h"
 #include "src/process/cgroup.h"
+#include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define KNOCK_MS 500  /* for a node's kernel to answer */
@@ -275,23 +276,15 @@ static int follow(struct gate *gate, int signals)
 	return 1;
 }
 
-static bool parse_port(const char *text, uint16_t *port)
-{
-	char *end;
-	long value = strtol(text, &end, 10);
-
-	*port = (uint16_t)value;
-	return *end == '\0' && value > 0 && value <= UINT16_MAX;
-}
-
 int backends_worker(int argc, char **argv)
 {
 	static struct gate gate;
 
 	gate.cgroup_fd = gate.link_fd = -1;
+	int64_t port;
 	for (int i = 2; i < argc && gate.ports < GATE_PORTS_MAX; i++)
-		if (parse_port(argv[i], &gate.port[gate.ports]))
-			gate.ports++;
+		if (number_in(argv[i], 1, UINT16_MAX, &port))
+			gate.port[gate.ports++] = (uint16_t)port;
 	if (argc < 2 || gate.ports != (size_t)argc - 2)
 		return worker_usage("usage: backends ROLE [PORT…], at most %d ports",
 				    GATE_PORTS_MAX);
