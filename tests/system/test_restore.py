@@ -120,6 +120,19 @@ def test_a_restore_ends_the_sessions_and_holds_the_mail(shop, words, ends, holds
         shop.settled()
 
 
+def test_a_restored_database_ends_the_sessions_that_an_application_keeps_among_its_files(shop):
+    key = "aB3d" * 10
+    sessions = [f"shared/storage/framework/sessions/{key}", f"var/session/sess_{key[:26]}", f"writable/session/ci_session{key}", f"sess_{key}"]
+    others = [f"sessions/{key}", "shared/storage/framework/sessions/.gitignore", "var/session/sess_notes", f"var/sess_{key}.php", f"vendor/sess_{key}"]
+    shop.put(A, dict.fromkeys(sessions + others, ""))
+    shop.put(B, {f"var/sess_{key}": ""})
+    (shop.data / A / "neighbour").symlink_to(f"../{B}")
+    shop.restore(shop.as_of, "--database")
+    assert [path for path in sessions + others if (shop.data / A / path).exists()] == others
+    assert (shop.data / B / f"var/sess_{key}").exists()
+    shop.settled()
+
+
 def test_a_site_cannot_lead_the_end_of_its_sessions_to_its_neighbour(shop):
     shop.put(B, {".sessions/sess_1": "", ".mail/1.mail": ""})
     shutil.rmtree(shop.data / A / ".mail", ignore_errors=True)
