@@ -153,12 +153,21 @@ def test_only_a_renamed_directory_costs_a_site_its_cache(shares):
     assert ".user 0" in php.hears("b.example/fourth")
 
 
-def test_a_new_name_that_the_cache_still_denies_costs_the_site_its_cache(shares, tmp_path):
-    """NFS can keep a wrong "no such file" until the directory changes again. An overlay does so for a file that is made below it."""
-    for name in ("run/changes-heard", "srv", "empty"):
-        (tmp_path / name).mkdir(parents=True)
+@pytest.mark.parametrize("flood", [0, 500])
+def test_a_new_name_that_the_cache_still_denies_costs_the_site_its_cache(shares, tmp_path, flood):
+    """NFS can keep a wrong "no such file" until the directory changes again. An overlay does so for a file that is made below it.
+
+    A flood of files that are gone from a huge directory uses up the time for listings, so that the name is not looked for.
+    """
+    huge = f"a.example/huge{flood}"
+    for folder in (tmp_path / "run/changes-heard", tmp_path / "srv", tmp_path / "own" / huge, shares / huge):
+        folder.mkdir(parents=True)
+    os.setxattr(tmp_path / "own" / huge, "trusted.overlay.opaque", b"y")
+    (tmp_path / "file").touch()
+    for number in range(100 * flood):
+        os.link(tmp_path / "file", tmp_path / "own" / huge / f"old{number}")
     (tmp_path / "cluster.conf").write_text((shares.parent / "cluster.conf").read_text() + STICKY_SITE)
-    script = f"""mount --bind run /run; mount -t overlay -o lowerdir=empty:{shares} overlay srv; ! test -e srv/a.example/pages/denied
+    script = f"""mount --bind run /run; mount -t overlay -o lowerdir=own:{shares} overlay srv; ! test -e srv/a.example/pages/denied{flood}
                  exec {BINARY} worker changes hear {tmp_path}/srv"""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as mount, contextlib.chdir(tmp_path):
         mount.bind("run/changes-heard/a.example")
@@ -168,7 +177,9 @@ def test_a_new_name_that_the_cache_still_denies_costs_the_site_its_cache(shares,
             try:
                 assert any("data1 tells what changes" in line for line in hearer.stderr)
                 wait_for("the end of what its start causes", lambda: not select.select([mount], [], [], 3)[0] or mount.recv(1) is None)
-                (shares / "a.example/pages/denied").mkdir()
+                for number in range(flood):
+                    (shares / huge / f"new{number}").mkdir()
+                (shares / f"a.example/pages/denied{flood}").mkdir()
                 mount.recv(1)
             finally:
                 hearer.kill()

@@ -20,6 +20,7 @@
 #include "services/nfs/changes/changes.h"
 #include "services/nfs/nfsd/members.h"
 #include "services/web/lighttpd/feature.h"
+#include "src/base/deadline.h"
 #include "src/base/descriptor.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
@@ -35,7 +36,8 @@
 #define IDLE_MS	      5000 /* who has had nothing to ask for for so long ends */
 #define LISTING_MS    1000
 #define LISTING_SHARE 10
-#define BOOTING_MS    6000 /* more than a try that times out, and the next one */
+#define DOUBT_MS      30000 /* for so long, a name that was not looked for may be missing */
+#define BOOTING_MS    6000  /* more than a try that times out, and the next one */
 
 #define EXIT_MISLED 3 /* of an asker: the site's cache is wrong, and must be dropped */
 
@@ -111,33 +113,35 @@ static bool is_wrongly_missing(const char *path)
 }
 
 /*
+ * Returns the time by which the site's cache must be dropped; 0: it need not.
+ *
  * A site with a huge directory must not make its node list it for each file that comes and goes.
  * The listings of one asker get a second, and a tenth of the time from then on.
  */
-static bool is_wrongly_missing_in_budget(const char *path)
+static uint64_t check_missing(const char *path)
 {
 	static uint64_t paid_ms; /* when the past listings are paid for */
 	const uint64_t begun_ms = loop_now_ms();
 
 	if (paid_ms > begun_ms + LISTING_SHARE * LISTING_MS)
-		return false;
+		return begun_ms + DOUBT_MS;
 	const bool wrong = is_wrongly_missing(path);
 	paid_ms = MAX(paid_ms, begun_ms) + LISTING_SHARE * (loop_now_ms() - begun_ms);
-	return wrong;
+	return wrong ? begun_ms : 0;
 }
 
-/* A record is a stamp, a space and a path. False: asking does not correct the cache. */
-static bool revalidate(const char *record)
+/* A record is a stamp, a space and a path. Returns as check_missing(). */
+static uint64_t revalidate(const char *record)
 {
 	const size_t length = strcspn(record, " ");
 	const char *path = record + length + (record[length] != '\0');
 	char cached[CHANGES_STAMP_BYTES];
 
 	if (length > 0 && changes_stamp(AT_FDCWD, path, cached) < 0 && errno == ENOENT)
-		return !is_wrongly_missing_in_budget(path);
+		return check_missing(path);
 	if (length == 0 || strlen(cached) != length || memcmp(cached, record, length) != 0)
 		ask_server(path);
-	return true;
+	return 0;
 }
 
 /* Each record is written at once, and so read whole, but for the last one that there is room for. */
@@ -146,20 +150,21 @@ static bool revalidate(const char *record)
 	static char heard[HEARD_BYTES];
 	struct pollfd wait = {.fd = paths, .events = POLLIN};
 	size_t bytes = 0;
-	bool misled = false;
+	uint64_t drop_ms = 0;
 
-	while ((!misled && poll(&wait, 1, IDLE_MS) > 0) || bytes > 0) {
+	while (((!drop_ms || loop_now_ms() < drop_ms) && poll(&wait, 1, IDLE_MS) > 0) ||
+	       bytes > 0) {
 		const ssize_t count = read(paths, heard + bytes, sizeof(heard) - bytes);
 		if (count <= 0)
 			break;
 		bytes += (size_t)count;
 		const char *path = heard, *const end = memrchr(heard, '\0', bytes);
 		for (; end && path <= end; path = next_of(path))
-			misled |= !revalidate(path);
+			drop_ms = earlier(drop_ms, revalidate(path));
 		bytes -= (size_t)(path - heard);
 		memmove(heard, path, bytes);
 	}
-	_exit(misled ? EXIT_MISLED : 0);
+	_exit(drop_ms ? EXIT_MISLED : 0);
 }
 
 /* As the user of the share, who may look everywhere in it. */
