@@ -95,3 +95,10 @@ void fatalx(const char *fmt, ...)
 	EMIT(0);
 	exit(1);
 }
+
+void *allocated(void *memory)
+{
+	if (!memory)
+		fatalx("out of memory");
+	return memory;
+}

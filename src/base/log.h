@@ -12,6 +12,7 @@
 #define SUPERVISOR_BASE_LOG_H
 
 #include <stdarg.h>
+#include <stdlib.h>
 
 /* Sets the name before the colon; `who` is not copied and must live on. */
 void log_init(const char *who);
@@ -30,5 +31,7 @@ void log_warnx(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Exit codes 1: the system said no. Usage errors are the caller's exit(2). */
 _Noreturn void fatal(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 _Noreturn void fatalx(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/* Returns its argument; NULL is fatal. */
+[[gnu::returns_nonnull]] void *allocated(void *memory);
 
 #endif

@@ -59,9 +59,7 @@ static void keep_row(struct printer *p, const struct control_record *record)
 	const int width = (int)strlen(record->service.name);
 
 	if ((p->rows & (p->rows - 1)) == 0)
-		p->row = realloc(p->row, (p->rows ? 2 * p->rows : 1) * sizeof(*p->row));
-	if (!p->row)
-		fatal("status");
+		p->row = allocated(realloc(p->row, (p->rows ? 2 * p->rows : 1) * sizeof(*p->row)));
 	p->row[p->rows++] = *record;
 	p->width = width > p->width ? width : p->width;
 }

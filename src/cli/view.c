@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/log.h"
 #include "src/worker/text.h"
 #include "src/base/utf8.h"
 #include "src/cli/client.h"
@@ -12,14 +13,14 @@
 #define PUBLISHED_BYTES (4 << 20)
 #define FAILURES	3
 
-#define APPEND(view, vector, count)                                                               \
-	((vector) = text_allocated(arena_grow(&(view)->arena, vector, count, sizeof(*(vector)))), \
+#define APPEND(view, vector, count)                                                          \
+	((vector) = allocated(arena_grow(&(view)->arena, vector, count, sizeof(*(vector)))), \
 	 &(vector)[(count)++])
 
 static const char *keep(struct view *view, const char *text)
 {
 	return *text ? utf8_make_printable(
-			       text_allocated(arena_strndup(&view->arena, text, strlen(text))))
+			       allocated(arena_strndup(&view->arena, text, strlen(text))))
 		     : "";
 }
 
@@ -58,13 +59,12 @@ static void hear_alarms(void *owner, const struct control_record *record)
 {
 	struct alarm_reader *reader = owner;
 	struct view_alarms *alarms = &reader->alarms;
-	char *rest =
-		text_allocated(arena_strndup(reader->arena, record->alarm, strlen(record->alarm)));
+	char *rest = allocated(arena_strndup(reader->arena, record->alarm, strlen(record->alarm)));
 
 	for (char *kind = NULL; (kind = strsep(&rest, "\t")) && rest;) {
 		char *site = text_split(utf8_make_printable(kind)), *text = text_split(site);
-		alarms->item = text_allocated(arena_grow(reader->arena, alarms->item, alarms->count,
-							 sizeof(*alarms->item)));
+		alarms->item = allocated(arena_grow(reader->arena, alarms->item, alarms->count,
+						    sizeof(*alarms->item)));
 		alarms->item[alarms->count++] =
 			(struct view_alarm){kind, strcmp(site, "-") == 0 ? "" : site, text};
 	}

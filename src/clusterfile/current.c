@@ -1,6 +1,7 @@
 #include "src/clusterfile/current.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "src/base/log.h"
@@ -16,10 +17,8 @@ static void log_findings(const struct config_report *report)
 
 const char *current_path(struct arena *arena, const char *run_dir)
 {
-	const char *path = arena_printf(arena, "%s/" CLUSTER_COPY "/cluster.conf", run_dir);
-
-	if (!path)
-		fatal("find the cluster file");
+	const char *path =
+		allocated(arena_printf(arena, "%s/" CLUSTER_COPY "/cluster.conf", run_dir));
 	return path;
 }
 

@@ -13,13 +13,6 @@ enum side { BASE, MINE, THEIRS, SIDES };
 static const struct part empty = {
 	.line = {.key = "", .value = ""}, .id = "", .comments = "", .text = "", .after = ""};
 
-static void *allocated(void *memory)
-{
-	if (!memory)
-		fatal("edit a configuration file");
-	return memory;
-}
-
 /* ---- text */
 
 static struct part *append(struct arena *arena, struct part *parent)

@@ -29,7 +29,7 @@ bool variable_add_number(struct expansion *e, uint64_t number)
 
 bool variable_add_assignment(struct expansion *e, const char *name, const char *value)
 {
-	return !value[0] || variable_add(e, arena_printf(e->arena, "%s=%s", name, value));
+	return !value[0] || variable_printf(e, "%s=%s", name, value);
 }
 
 /* Only the data nodes run services for a suspended or resting site. */
@@ -105,7 +105,7 @@ static bool read_ports(struct expansion *e)
 		first = MIN(first, e->cluster->share[i].port);
 		last = MAX(last, e->cluster->share[i].port);
 	}
-	return variable_add(e, arena_printf(e->arena, "%u-%u", first, last));
+	return variable_printf(e, "%u-%u", first, last);
 }
 
 static bool read_node(struct expansion *e)

@@ -51,6 +51,7 @@ struct variable {
 
 /* These add the value, or an element of the list. False when reported. */
 bool variable_add(struct expansion *e, const char *text); /* NULL: out of memory */
+#define variable_printf(e, ...) variable_add((e), arena_printf((e)->arena, __VA_ARGS__))
 bool variable_add_number(struct expansion *e, uint64_t number);
 /* NAME=VALUE for an environment; nothing if the value is empty. */
 bool variable_add_assignment(struct expansion *e, const char *name, const char *value);

@@ -16,10 +16,7 @@ const struct cluster_share *site_unchanged_in(const struct cluster *cluster,
 void sites_carry(const struct cluster *before, const struct cluster *after, void *array,
 		 size_t element_bytes)
 {
-	char *copy = malloc(before->share_count * element_bytes + 1);
-
-	if (!copy)
-		fatal("keep the state of the sites");
+	char *copy = allocated(malloc(before->share_count * element_bytes + 1));
 	memcpy(copy, array, before->share_count * element_bytes);
 	memset(array, 0, after->share_count * element_bytes);
 	for (size_t i = 0; i < after->share_count; i++) {

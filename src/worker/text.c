@@ -14,13 +14,6 @@
 #include "src/base/utf8.h"
 #include "src/site/served.h"
 
-void *text_allocated(void *memory)
-{
-	if (!memory)
-		fatalx("out of memory");
-	return memory;
-}
-
 const char *text_read(struct arena *arena, size_t most, time_t *changed, const char *path_format,
 		      ...)
 {
@@ -34,7 +27,7 @@ const char *text_read(struct arena *arena, size_t most, time_t *changed, const c
 	const int fd = served_open(AT_FDCWD, path, 0);
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
 		const size_t bytes = MIN((size_t)st.st_size, most);
-		text = text_allocated(arena_alloc(arena, bytes + 1));
+		text = allocated(arena_alloc(arena, bytes + 1));
 		if (small_file_fill(fd, text, bytes) < 0)
 			text = nullptr;
 	}

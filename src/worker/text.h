@@ -8,8 +8,6 @@
 
 #define TEXT_LINE_BYTES 4200 /* an alarm fits */
 
-/* Returns its argument, unless that is NULL. */
-void *text_allocated(void *memory);
 /* Up to `most` bytes of a regular file, or "". No link is followed. `changed` may be NULL. */
 const char *text_read(struct arena *arena, size_t most, time_t *changed, const char *path_format,
 		      ...) __attribute__((format(printf, 4, 5)));

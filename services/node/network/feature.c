@@ -276,8 +276,7 @@ static bool read_services(struct expansion *e)
 
 	for (size_t i = 0; good && i < cards->line_count; i++)
 		good = cards->line[i].kind != CARD_DHCP ||
-		       variable_add(e, arena_printf(e->arena, "dhcp@%s",
-						    card_name(cards->line[i].number)));
+		       variable_printf(e, "dhcp@%s", card_name(cards->line[i].number));
 	return good && (!network_settings(e->cluster)->wireguard || variable_add(e, "tunnel"));
 }
 
@@ -309,7 +308,7 @@ static bool add_endpoints(struct expansion *e, bool of_hosts)
 	for (size_t i = 0; i < e->cluster->node_count; i++) {
 		const struct in_addr endpoint = e->cluster->node[i].endpoint;
 		if (endpoint.s_addr && cluster_is_host(&e->cluster->node[i]) == of_hosts &&
-		    !variable_add(e, arena_printf(e->arena, "%s", inet_ntoa(endpoint))))
+		    !variable_printf(e, "%s", inet_ntoa(endpoint)))
 			return false;
 	}
 	return true;
@@ -333,8 +332,7 @@ static bool read_web_addresses(struct expansion *e)
 	for (size_t i = 0; good && i < e->cluster->address_count; i++) {
 		const struct cluster_address *one = &e->cluster->address[i];
 		if (network_is_public(e->cluster, one))
-			good = variable_add(
-				e, arena_printf(e->arena, "%s", inet_ntoa(one->address.address)));
+			good = variable_printf(e, "%s", inet_ntoa(one->address.address));
 	}
 	return good && read_endpoints(e);
 }
@@ -343,9 +341,8 @@ static bool read_network(struct expansion *e)
 {
 	const struct ipv4_prefix *own = &e->self->address;
 
-	return variable_add(e, arena_printf(e->arena, "%s/%u",
-					    inet_ntoa(network_of(own->address, own->length)),
-					    own->length));
+	return variable_printf(e, "%s/%u", inet_ntoa(network_of(own->address, own->length)),
+			       own->length);
 }
 
 static bool read_public_ports(struct expansion *e)
@@ -368,8 +365,7 @@ static bool read_operator_from(struct expansion *e)
 static bool read_site_users(struct expansion *e)
 {
 	return !has_role(e, "php") ||
-	       variable_add(e, arena_printf(e->arena, "%d, %d-%d", SHARE_USER_DEFAULT,
-					    SITE_USER_MIN, SITE_USER_MAX));
+	       variable_printf(e, "%d, %d-%d", SHARE_USER_DEFAULT, SITE_USER_MIN, SITE_USER_MAX);
 }
 
 static const struct variable variables[] = {

@@ -157,15 +157,14 @@ static bool read_ports(struct expansion *e)
 			continue;
 		const struct words ports = open_ports(site);
 		for (size_t k = 0; good && k < ports.count; k++)
-			good = variable_add(
-				e, arena_printf(e->arena, "%u . %s", site->user, ports.word[k]));
+			good = variable_printf(e, "%u . %s", site->user, ports.word[k]);
 	}
 	return good;
 }
 
 static bool add_address(struct expansion *e, const struct ipv4_prefix *prefix)
 {
-	return variable_add(e, arena_printf(e->arena, "%s", inet_ntoa(prefix->address)));
+	return variable_printf(e, "%s", inet_ntoa(prefix->address));
 }
 
 /* A limited site keeps its database, its name servers and its own pages. */
@@ -176,7 +175,7 @@ static bool add_inside(struct expansion *e)
 	bool good = variable_add(e, "127.0.0.1");
 
 	for (size_t i = 0; good && i < servers->count; i++)
-		good = variable_add(e, arena_printf(e->arena, "%s:53", servers->word[i]));
+		good = variable_printf(e, "%s:53", servers->word[i]);
 	for (size_t i = 0; good && i < cluster->address_count; i++)
 		if (cluster->address[i].database || strcmp(cluster->address[i].role, "web") == 0)
 			good = add_address(e, &cluster->address[i].address);

@@ -37,9 +37,7 @@ struct site_rows *table_rows(struct table *table, uint32_t user, bool refused)
 
 	if (*rows)
 		return *rows;
-	*rows = malloc(sizeof(**rows));
-	if (!*rows)
-		fatal("count a connection");
+	*rows = allocated(malloc(sizeof(**rows)));
 	**rows = (struct site_rows){.next = table->first, .user = user, .refused = refused};
 	return table->first = *rows;
 }

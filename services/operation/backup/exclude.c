@@ -18,7 +18,7 @@
 
 char *exclude_pattern(const char *path, bool stars)
 {
-	char *pattern = text_allocated(calloc(2, strlen(path) + 1)), *at = pattern;
+	char *pattern = allocated(calloc(2, strlen(path) + 1)), *at = pattern;
 
 	for (; *path; path++) {
 		if (strchr(stars ? "?[\\" : "*?[\\", *path))

@@ -51,8 +51,7 @@ static void load(struct schedule *s, const struct cluster *cluster)
 	free(queue->entry);
 	queue->count = job_count(cluster);
 	queue->sites = queue->count ? cluster->share_count : 0;
-	queue->entry =
-		text_allocated(calloc(queue->count + queue->sites + 1, sizeof(*queue->entry)));
+	queue->entry = allocated(calloc(queue->count + queue->sites + 1, sizeof(*queue->entry)));
 	queue->interval = queue->entry + queue->count;
 	queue->hour = backup_settings(cluster)->hour;
 	for (size_t i = 0; i < queue->count + queue->sites; i++) {

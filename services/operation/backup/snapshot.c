@@ -75,7 +75,7 @@ static void read_list(FILE *json, struct snapshot one, struct snapshots *list)
 	while (output && getdelim(&text, &bytes, '\0', output) > 0) {
 		if (!parse(text, &one))
 			continue;
-		list->all = text_allocated(arena_grow(&arena, list->all, list->count, sizeof(one)));
+		list->all = allocated(arena_grow(&arena, list->all, list->count, sizeof(one)));
 		list->all[list->count++] = one;
 	}
 	free(text);

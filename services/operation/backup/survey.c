@@ -157,7 +157,7 @@ static int look_before(void *owner, int fd, const struct dirent *entry, int dept
 void survey_begin(struct survey *s)
 {
 	s->begun = time(NULL);
-	s->directory = text_allocated(calloc(DIRECTORIES_MAX, sizeof(*s->directory)));
+	s->directory = allocated(calloc(DIRECTORIES_MAX, sizeof(*s->directory)));
 	if (walk(AT_FDCWD, s->top, 0, &(struct level){.survey = s}, look_before) < 0)
 		fatal("read the files in %s", s->top);
 	qsort(s->directory, s->directories, sizeof(*s->directory), compare_hashes);

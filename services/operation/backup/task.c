@@ -26,9 +26,7 @@ char *task_text(const char *format, ...)
 	va_start(arguments, format);
 	const int length = vasprintf(&text, format, arguments);
 	va_end(arguments);
-	if (length < 0)
-		fatalx("out of memory");
-	return text;
+	return allocated(length < 0 ? NULL : text);
 }
 
 bool task_exists(const char *path)

@@ -7,6 +7,7 @@
 #include "services/operation/dashboard/markup.h"
 #include "services/operation/monitor/history.h"
 #include "services/web/access-log/traffic.h"
+#include "src/base/log.h"
 #include "src/site/site.h"
 
 #define EVENTS_SHOWN 10
@@ -167,7 +168,7 @@ static int most_urgent_first(const void *a, const void *b)
 static void print_sites(FILE *to, const struct picture *picture)
 {
 	const struct cluster *cluster = picture->cluster;
-	struct site_row *row = text_allocated(calloc(cluster->share_count + 1, sizeof(*row)));
+	struct site_row *row = allocated(calloc(cluster->share_count + 1, sizeof(*row)));
 	char line[TEXT_LINE_BYTES];
 
 	for (size_t i = 0; i < picture->view->members; i++)

@@ -13,7 +13,6 @@
 #include "src/base/tree.h"
 #include "src/cli/verbs.h"
 #include "src/site/quarantine.h"
-#include "src/worker/text.h"
 
 /* The options are parsed for all rows of a verb at once. */
 static const char *foreign_option(const struct client_options *options, const char *action)
@@ -57,7 +56,7 @@ bool site_path_parse(const char *word, char *path, size_t bytes)
 char *site_path_show(const char *path)
 {
 	const size_t bytes = PERCENT_BYTES(strlen(path));
-	char *word = text_allocated(malloc(1 + bytes));
+	char *word = allocated(malloc(1 + bytes));
 
 	*word = '/';
 	percent_encode(path, word + 1, bytes);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -42,9 +43,7 @@ const char *secrets_node_file(struct arena *arena, const struct cluster *cluster
 	}
 	identity_text(name, identity.secret_key, own);
 	/* The secrets come first, so that messages have their line numbers. */
-	const char *text = arena_printf(arena, "%.*s\n%s", (int)bytes, secrets, own);
-	if (!text)
-		fatal("node.conf");
+	const char *text = allocated(arena_printf(arena, "%.*s\n%s", (int)bytes, secrets, own));
 	const bool parsed = node_identity_parse(&identity, "secrets", text, strlen(text), &report);
 	for (const struct feature *const *feature = features; parsed && *feature; feature++)
 		if ((*feature)->check_node)

@@ -146,9 +146,7 @@ bool slot_write(int disk, char slot, int input, const char *checksum)
 		log_warnx("expected the file slot.tar of `supervisor image --disk` as input");
 		return false;
 	}
-	uint8_t *chunk = malloc(CHUNK_BYTES);
-	if (!chunk)
-		fatal("copy the image");
+	uint8_t *chunk = allocated(malloc(CHUNK_BYTES));
 	crypto_generichash_init(&state, NULL, 0, sizeof(found));
 	crypto_generichash_update(&state, header, sizeof(header));
 	const bool copied = find_slot(disk, slot, &partition) && slot_clear(disk, slot) &&

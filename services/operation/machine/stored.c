@@ -18,10 +18,7 @@ enum copy { COPY_GOOD, COPY_NEVER_WRITTEN, COPY_DAMAGED };
 
 struct stored *stored_new(void)
 {
-	struct stored *stored = calloc(1, sizeof(*stored));
-
-	if (!stored)
-		fatal("memory for the settings");
+	struct stored *stored = allocated(calloc(1, sizeof(*stored)));
 	return stored;
 }
 

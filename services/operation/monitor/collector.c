@@ -72,7 +72,7 @@ static void replace_connection(struct collector *collector, size_t index, int fd
 	free(sender->text);
 	*wait = (struct pollfd){.fd = fd, .events = POLLIN};
 	sender->used = 0;
-	sender->text = fd < 0 ? NULL : text_allocated(malloc(REPORT_BYTES));
+	sender->text = fd < 0 ? NULL : allocated(malloc(REPORT_BYTES));
 }
 
 static void admit(struct collector *collector)

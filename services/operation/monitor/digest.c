@@ -11,7 +11,7 @@ void digest_add(void *owner, const struct problem *problem)
 {
 	struct digest *digest = owner;
 
-	digest->problem = text_allocated(
+	digest->problem = allocated(
 		arena_grow(&digest->arena, digest->problem, digest->problems, sizeof(*problem)));
 	digest->problem[digest->problems++] = *problem;
 	digest->outage |= problem->outage;
@@ -19,7 +19,7 @@ void digest_add(void *owner, const struct problem *problem)
 
 static struct digest_line *add_line(struct digest *digest, const char *title, const char *text)
 {
-	digest->line = text_allocated(
+	digest->line = allocated(
 		arena_grow(&digest->arena, digest->line, digest->lines, sizeof(*digest->line)));
 	digest->line[digest->lines] = (struct digest_line){title, text, {0}};
 	return &digest->line[digest->lines++];
@@ -34,13 +34,13 @@ static void add_group(struct digest *digest, struct problem *const *member, size
 	char site[NAME_BYTES];
 
 	for (size_t i = 0; i < count && i < NAMES_SHOWN; i++)
-		names = text_allocated(arena_printf(arena, "%s%s%s", names, i ? ", " : "",
-						    problem_site(member[i]->title, site)));
+		names = allocated(arena_printf(arena, "%s%s%s", names, i ? ", " : "",
+					       problem_site(member[i]->title, site)));
 	struct digest_line *line =
 		add_line(digest,
-			 text_allocated(arena_printf(arena, "%.*s %s %zu sites", length, title,
-						     services ? "fails for" : "of", count)),
-			 text_allocated(arena_printf(
+			 allocated(arena_printf(arena, "%.*s %s %zu sites", length, title,
+						services ? "fails for" : "of", count)),
+			 allocated(arena_printf(
 				 arena, "%s%s: see `site list --problems`. The first: %s", names,
 				 count > NAMES_SHOWN ? " and others" : "", member[0]->text)));
 	for (size_t i = 0; i < count; i++)
@@ -75,8 +75,8 @@ static void add_cluster_lines(struct digest *digest, bool outages)
 
 void digest_end(struct digest *digest)
 {
-	struct problem **sorted = text_allocated(
-		arena_alloc(&digest->arena, (digest->problems + 1) * sizeof(void *)));
+	struct problem **sorted =
+		allocated(arena_alloc(&digest->arena, (digest->problems + 1) * sizeof(void *)));
 	size_t count = 0;
 
 	for (size_t i = 0; i < digest->problems; i++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "services/operation/monitor/report.h"
+#include "src/base/log.h"
 #include "src/base/str.h"
 #include "src/syntax/values.h"
 #include "src/worker/events.h"
@@ -23,7 +24,7 @@ void history_add_lines(struct arena *arena, struct words *lines, const char *nod
 			continue;
 		if (!words_add(arena, lines,
 			       arena_printf(arena, "%s %s %s %s", stamp, name, kind, rest)))
-			text_allocated(NULL);
+			allocated(NULL);
 	}
 }
 

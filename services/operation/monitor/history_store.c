@@ -28,8 +28,7 @@ static bool store(struct arena *arena, struct words *lines, const char *director
 		  const struct worker_context *context)
 {
 	static struct buffer all;
-	const char *own =
-		text_allocated(arena_printf(arena, "%s/%s", directory, context->self->name));
+	const char *own = allocated(arena_printf(arena, "%s/%s", directory, context->self->name));
 
 	history_add_lines(arena, lines, NULL,
 			  all.text ? all.text : text_read(arena, HISTORY_BYTES, NULL, "%s", own));

@@ -10,6 +10,7 @@
 #include "services/operation/monitor/observe.h"
 #include "services/operation/monitor/report.h"
 #include "src/base/buffer.h"
+#include "src/base/log.h"
 #include "src/base/loop.h"
 #include "src/base/socket.h"
 #include "src/worker/worker.h"
@@ -58,7 +59,7 @@ static void dial(struct connection *connection, const struct cluster_node *self,
 static void send_report(struct connection *connection, const char *report)
 {
 	if (!connection->report && loop_now_ms() >= connection->due_ms) {
-		connection->report = text_allocated(strndup(report, REPORT_BYTES - 1));
+		connection->report = allocated(strndup(report, REPORT_BYTES - 1));
 		connection->sent = 0;
 		connection->due_ms = loop_now_ms() + REPORT_REPEAT_MS;
 	}

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "src/base/log.h"
 #include "src/worker/events.h"
 
 #define CURRENT_S	 45
@@ -85,7 +86,7 @@ void report_print(FILE *to, struct view *view, const struct cluster *cluster)
 struct report *reports_load(struct view *view)
 {
 	struct report *all =
-		text_allocated(arena_alloc(&view->arena, (view->members + 1) * sizeof(*all)));
+		allocated(arena_alloc(&view->arena, (view->members + 1) * sizeof(*all)));
 
 	for (size_t i = 0; i < view->members; i++) {
 		const struct control_member *member = &view->member[i];

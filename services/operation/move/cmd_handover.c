@@ -18,7 +18,6 @@
 #include "src/cli/view.h"
 #include "src/clusterfile/current.h"
 #include "src/syntax/values.h"
-#include "src/worker/text.h"
 
 #define PAUSE_MAX_S 86400
 #define STOP_MS	    120000
@@ -76,9 +75,9 @@ static const char *pause_site(const struct edit *edit)
 	if (edit->site->suspended > SITE_SUSPENDED)
 		return refuse(edit, "waits for the end of a restore");
 	return change(edit, "suspended moving",
-		      text_allocated(arena_printf(
-			      edit->arena, "suspended = yes\nmoving = out %s %lld\n",
-			      argument[TOKEN], resumes ? (long long)time(NULL) + seconds : 0)));
+		      allocated(arena_printf(edit->arena, "suspended = yes\nmoving = out %s %lld\n",
+					     argument[TOKEN],
+					     resumes ? (long long)time(NULL) + seconds : 0)));
 }
 
 static const char *extend(const struct edit *edit)
@@ -113,9 +112,8 @@ static const char *leave(const struct edit *edit)
 	if (!is_repeated && !is_paused(edit->site, options->argument[TOKEN]))
 		return refuse(edit, "is no longer paused");
 	for (int i = VALUES; i < options->arguments; i++)
-		line = text_allocated(arena_printf(edit->arena, "%s %s%s", line,
-						   options->argument[i],
-						   i + 1 == options->arguments ? "\n" : ""));
+		line = allocated(arena_printf(edit->arena, "%s %s%s", line, options->argument[i],
+					      i + 1 == options->arguments ? "\n" : ""));
 	return change(edit, "moving moved-to", line);
 }
 

@@ -190,8 +190,7 @@ static bool read_identities(struct expansion *e)
 
 	if (!target || !source)
 		return variable_add(e, NULL);
-	return (!*target && !*source) ||
-	       variable_add(e, arena_printf(e->arena, "%s%s", target, source));
+	return (!*target && !*source) || variable_printf(e, "%s%s", target, source);
 }
 
 /* The word itself, in the first site that has this address. */

@@ -35,9 +35,7 @@ static struct move *move_of(const char *key)
 		move = move->next;
 	if (move)
 		return move;
-	move = malloc(sizeof(*move) + strlen(key) + 1);
-	if (!move)
-		fatal("remember a move");
+	move = allocated(malloc(sizeof(*move) + strlen(key) + 1));
 	*move = (struct move){.next = moves, .since_ms = loop_now_ms()};
 	strcpy(move->key, key);
 	return moves = move;

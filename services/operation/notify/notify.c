@@ -194,7 +194,7 @@ int notify_worker(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	n.password = text_allocated(strdup(password ? password : ""));
+	n.password = allocated(strdup(password ? password : ""));
 	/* curl inherits neither the secret nor a capability. */
 	unsetenv("MAIL_PASSWORD");
 	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);

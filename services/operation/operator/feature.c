@@ -166,9 +166,8 @@ static bool read_keys(struct expansion *e)
 		return variable_add(e, NULL);
 	for (const struct operator_key *key = operator_settings(e->cluster)->keys; key;
 	     key = key->next)
-		if (!variable_add(e,
-				  arena_printf(e->arena, "restrict,from=\"%s\",command=\"%s\" %s",
-					       from, key->fingerprint, key->key)))
+		if (!variable_printf(e, "restrict,from=\"%s\",command=\"%s\" %s", from,
+				     key->fingerprint, key->key))
 			return false;
 	return true;
 }

@@ -23,10 +23,8 @@
 
 static const char *string_of(struct writer *writer, struct span file)
 {
-	const char *text = arena_strndup(&writer->arena, file.text ? file.text : "", file.size);
-
-	if (!text)
-		fatal("edit the cluster file");
+	const char *text =
+		allocated(arena_strndup(&writer->arena, file.text ? file.text : "", file.size));
 	return text;
 }
 

@@ -74,9 +74,7 @@ static struct source *source_of(struct forwarder *forwarder, const char *file, s
 		source = source->next;
 	if (source)
 		return source;
-	source = malloc(sizeof(*source));
-	if (!source)
-		fatal("follow %s", file);
+	source = allocated(malloc(sizeof(*source)));
 	*source = (struct source){.next = forwarder->sources, .fd = -1};
 	memcpy(source->service, file, length);
 	return forwarder->sources = source;

@@ -60,15 +60,14 @@ static bool read_seccomp(struct expansion *e)
 {
 	if (site_has_shell(e->site))
 		return variable_add(e, "@shell");
-	return variable_add(e, arena_printf(e->arena, "@php%s%s", has_fpm(e) ? "-fpm" : "",
-					    php_site(e->site)->programs.count > 0 ? "-exec" : ""));
+	return variable_printf(e, "@php%s%s", has_fpm(e) ? "-fpm" : "",
+			       php_site(e->site)->programs.count > 0 ? "-exec" : "");
 }
 
 static bool read_server(struct expansion *e)
 {
-	return variable_add(
-		e, arena_printf(e->arena, has_fpm(e) ? "/usr/sbin/php-fpm%s" : "/usr/bin/php-cgi%s",
-				php_version_of(e->cluster, e->site)->number));
+	return variable_printf(e, has_fpm(e) ? "/usr/sbin/php-fpm%s" : "/usr/bin/php-cgi%s",
+			       php_version_of(e->cluster, e->site)->number);
 }
 
 static bool read_fpm(struct expansion *e)

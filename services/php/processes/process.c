@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "src/base/each.h"
+#include "src/base/log.h"
 #include "src/base/small_file.h"
 #include "src/kernel/process_stat.h"
-#include "src/worker/text.h"
 
 static bool read_process(pid_t pid, struct process *process)
 {
@@ -30,8 +30,7 @@ struct processes processes_read(struct arena *arena, int cgroup)
 		struct process process;
 		if (!read_process((pid_t)strtol(line.text, NULL, 10), &process))
 			continue;
-		found.all =
-			text_allocated(arena_grow(arena, found.all, found.count, sizeof(process)));
+		found.all = allocated(arena_grow(arena, found.all, found.count, sizeof(process)));
 		found.all[found.count++] = process;
 	}
 	return found;

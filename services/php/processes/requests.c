@@ -8,7 +8,6 @@
 
 #include "src/base/each.h"
 #include "src/base/log.h"
-#include "src/worker/text.h"
 
 #define TCP_OPEN       1
 #define UNIX_OPEN      3
@@ -17,7 +16,7 @@
 
 static void add(struct requests *requests, struct connection connection)
 {
-	requests->all = text_allocated(
+	requests->all = allocated(
 		arena_grow(requests->arena, requests->all, requests->count, sizeof(connection)));
 	requests->all[requests->count++] = connection;
 }

@@ -21,7 +21,6 @@
 #include "src/process/cgroup.h"
 #include "src/syntax/values.h"
 #include "src/worker/alarms.h"
-#include "src/worker/text.h"
 #include "src/worker/worker.h"
 
 #define LOOKS	       12 /* in SECONDS */
@@ -111,7 +110,7 @@ static bool look_at_pages(struct watch *watch, const struct cluster_share *site,
 			log_runaway(site->name, process->pid);
 		suspect.is_runaway |= suspect.points == POINTS;
 		any |= suspect.is_runaway;
-		now->suspect = text_allocated(
+		now->suspect = allocated(
 			arena_grow(&now->arena, now->suspect, now->count, sizeof(suspect)));
 		now->suspect[now->count++] = suspect;
 	}

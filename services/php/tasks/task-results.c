@@ -14,11 +14,11 @@
 #include "services/php/tasks/crontab.h"
 #include "services/php/tasks/feature.h"
 #include "services/php/tasks/results.h"
+#include "src/base/log.h"
 #include "src/site/quarantine.h"
 #include "src/site/serving.h"
 #include "src/syntax/moment.h"
 #include "src/worker/alarms.h"
-#include "src/worker/text.h"
 #include "src/worker/worker.h"
 
 #define LOOK_MS	    20000
@@ -59,7 +59,7 @@ static void load_site(struct arena *arena, struct site *site, const struct site 
 	struct crontab table = crontab_of(site->config);
 
 	site->until = before && before->tasks ? before->until : 0;
-	site->task = text_allocated(arena_alloc(arena, (lines->count + 1) * sizeof(*site->task)));
+	site->task = allocated(arena_alloc(arena, (lines->count + 1) * sizeof(*site->task)));
 	for (size_t i = 0; i < lines->count; i++) {
 		struct task task = {0};
 		for (size_t k = 0; before && k < before->tasks; k++)
@@ -77,7 +77,7 @@ static void load_sites(struct watcher *w, const struct cluster *before)
 	const struct cluster *cluster = w->context.cluster;
 	struct arena arena = {0};
 	struct site *site =
-		text_allocated(arena_alloc(&arena, (cluster->share_count + 1) * sizeof(*site)));
+		allocated(arena_alloc(&arena, (cluster->share_count + 1) * sizeof(*site)));
 
 	for (size_t i = 0; i < cluster->share_count; i++) {
 		const struct cluster_share *was =

@@ -157,10 +157,9 @@ static bool read_environment(struct expansion *e)
 static bool read_name_service(struct expansion *e)
 {
 	if (database_site(e->site)->extra.count > 0 &&
-	    !variable_add(e, arena_printf(e->arena, "database-relay@%s", e->site->name)))
+	    !variable_printf(e, "database-relay@%s", e->site->name))
 		return false;
-	return !has_database(e->site) ||
-	       variable_add(e, arena_printf(e->arena, "database-name@%s", e->site->name));
+	return !has_database(e->site) || variable_printf(e, "database-name@%s", e->site->name);
 }
 
 static const struct variable variables[] = {

@@ -211,8 +211,7 @@ static bool visit_inode(struct allocator *a, bool (*visit)(struct allocator *))
 		return true;
 	a->expected = ocfs2_get(&a->inode, BITS_AT, 4) / a->owner.blocks;
 	a->capacity = MAX(1, MIN(ocfs2_get(&a->inode, CAPACITY_AT, 2), CHAINS_MAX));
-	if (!(a->damaged = calloc(a->capacity, sizeof(*a->damaged))))
-		fatal("list the block groups");
+	a->damaged = allocated(calloc(a->capacity, sizeof(*a->damaged)));
 	for (size_t i = 0; i < MIN(ocfs2_get(&a->inode, CHAINS_AT, 2), a->capacity); i++)
 		follow_chain(a, ocfs2_get(&a->inode, CHAIN_AT(i) + HEAD_AT, 8));
 	const bool good = visit(a);

@@ -40,14 +40,14 @@ static void make_site(struct site_state *site, const struct cluster_share *share
 	if (!site_names(&arena, share, &names))
 		fatal("%s", share->name);
 	*site = (struct site_state){.share = share, .kind = PAIR_KINDS};
-	renewal->host = text_allocated(calloc(names.count, sizeof(struct host)));
+	renewal->host = allocated(calloc(names.count, sizeof(struct host)));
 	for (size_t i = 0; i < names.count; i++) {
 		struct host *listed = state_find_host(site, names.word[i]);
 		if (listed)
 			listed->implied = false;
 		else
 			renewal->host[renewal->host_count++] =
-				(struct host){.name = text_allocated(strdup(names.word[i])),
+				(struct host){.name = allocated(strdup(names.word[i])),
 					      .implied = i == 1 && !web_site(share)->www_taken,
 					      .reach.reason = "not checked yet"};
 	}
@@ -170,7 +170,7 @@ static void free_sites(struct state *state)
 
 void state_take(struct state *state, const struct cluster *cluster)
 {
-	struct site_state *site = text_allocated(calloc(cluster->share_count + 1, sizeof(*site)));
+	struct site_state *site = allocated(calloc(cluster->share_count + 1, sizeof(*site)));
 	struct reader reader = {.state = state};
 	char line[TEXT_LINE_BYTES];
 	struct arena arena = {0};

@@ -22,8 +22,7 @@ static bool read_password_service(struct expansion *e)
 static bool read_names(struct expansion *e)
 {
 	const struct words *names = &web_site(e->site)->names;
-	bool good = variable_add(e, e->site->host) &&
-		    variable_add(e, arena_printf(e->arena, "www.%s", e->site->host));
+	bool good = variable_add(e, e->site->host) && variable_printf(e, "www.%s", e->site->host);
 
 	for (size_t i = 0; good && i < names->count; i++)
 		good = names->word[i][0] == '*' || variable_add(e, names->word[i]);

@@ -122,8 +122,7 @@ static bool read_hosts(struct expansion *e)
 		}
 		for (size_t k = 0; good && k < names.count; k++)
 			if ((names.word[k][0] == '*') == wildcards)
-				good = variable_add(e, arena_printf(e->arena, "%s %s",
-								    names.word[k], site->name));
+				good = variable_printf(e, "%s %s", names.word[k], site->name);
 	}
 	return good;
 }
@@ -222,8 +221,7 @@ static bool read_threshold(struct expansion *e)
 
 	for (; first > 9; first /= 10)
 		zeros++;
-	return variable_add(e,
-			    arena_printf(e->arena, "^(?:[%u-9]|..).{%u}", (unsigned)first, zeros));
+	return variable_printf(e, "^(?:[%u-9]|..).{%u}", (unsigned)first, zeros);
 }
 
 static bool read_port_groups(struct expansion *e)

@@ -180,9 +180,8 @@ bool extra_read_localhost(struct expansion *e)
 
 bool extra_read_relay(struct expansion *e)
 {
-	return !has_extra(e->site) ||
-	       variable_add(e, arena_printf(e->arena, "127.33.%u.%u:%d", e->site->user >> 8,
-					    e->site->user & 0xff, RELAY_PORT));
+	return !has_extra(e->site) || variable_printf(e, "127.33.%u.%u:%d", e->site->user >> 8,
+						      e->site->user & 0xff, RELAY_PORT);
 }
 
 bool extra_read_relay_words(struct expansion *e)

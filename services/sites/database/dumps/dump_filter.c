@@ -147,9 +147,7 @@ static void note_checksum(struct dump_filter *filter, const char *text, size_t l
 	length = strnlen(text, length - (text[length - 1] == '\r'));
 	if (at + length > CHECKSUMS_BYTES_MAX)
 		return;
-	char *larger = realloc(filter->checksums, at + length + sizeof("\n"));
-	if (!larger)
-		fatal("keep the checksums");
+	char *larger = allocated(realloc(filter->checksums, at + length + sizeof("\n")));
 	filter->checksums = larger;
 	memcpy(mempcpy(filter->checksums + at, text, length), "\n", sizeof("\n"));
 	filter->checksums_bytes += length + 1;

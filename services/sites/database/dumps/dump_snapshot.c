@@ -4,7 +4,6 @@
 
 #include "services/sites/database/name_set.h"
 #include "src/base/log.h"
-#include "src/worker/text.h"
 
 #define ROUNDS_MAX   200
 #define QUIET_ROUNDS 5 /* later, a new table is no reason for another round */
@@ -77,13 +76,13 @@ static void add_table(struct taking *t, const char *name)
 	}
 	const bool is_sequence = strcmp(row[0], "SEQUENCE") == 0;
 	snapshot->has_sequence |= is_sequence;
-	snapshot->table = text_allocated(arena_grow(&snapshot->arena, snapshot->table,
-						    snapshot->count, sizeof(*snapshot->table)));
-	snapshot->table[snapshot->count++] = (struct dump_table){
-		.name = text_allocated(arena_printf(&snapshot->arena, "%s", name)),
-		.is_sequence = is_sequence,
-		.is_versioned = strcmp(row[0], "SYSTEM VERSIONED") == 0,
-		.has_snapshot = !is_sequence && strcmp(row[1], "InnoDB") == 0};
+	snapshot->table = allocated(arena_grow(&snapshot->arena, snapshot->table, snapshot->count,
+					       sizeof(*snapshot->table)));
+	snapshot->table[snapshot->count++] =
+		(struct dump_table){.name = allocated(arena_printf(&snapshot->arena, "%s", name)),
+				    .is_sequence = is_sequence,
+				    .is_versioned = strcmp(row[0], "SYSTEM VERSIONED") == 0,
+				    .has_snapshot = !is_sequence && strcmp(row[1], "InnoDB") == 0};
 }
 
 static void lock_new_tables(struct taking *t, const char *listing)
@@ -98,7 +97,7 @@ static void lock_new_tables(struct taking *t, const char *listing)
 		if (name_set_has(&t->known, name))
 			continue;
 		t->found_new = true;
-		session->subject = text_allocated(
+		session->subject = allocated(
 			arena_printf(&arena, "the table %s", session_title(session, name).text));
 		session_ask(session, "SAVEPOINT before_%zu", t->snapshot->count);
 		session_finish(session);

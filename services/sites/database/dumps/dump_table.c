@@ -9,7 +9,6 @@
 #include "services/sites/database/dumps/dump_filter.h"
 #include "src/base/buffer.h"
 #include "src/base/log.h"
-#include "src/worker/text.h"
 
 #define INSERT_BYTES   1'000'000 /* a longer row gets a statement of its own */
 #define CHECKSUM_BYTES 8
@@ -34,7 +33,7 @@ struct reading {
 	struct buffer definition;
 };
 
-#define TEXT(reading, ...) ((char *)text_allocated(arena_printf(&(reading)->arena, __VA_ARGS__)))
+#define TEXT(reading, ...) ((char *)allocated(arena_printf(&(reading)->arena, __VA_ARGS__)))
 
 static bool is_one_of(const char *word, const char *words)
 {
@@ -72,7 +71,7 @@ static const char *survives(struct reading *r, const struct column *column, cons
 
 static struct column *add_column(struct reading *r, const char *name, const char *type)
 {
-	r->column = text_allocated(arena_grow(&r->arena, r->column, r->count, sizeof(*r->column)));
+	r->column = allocated(arena_grow(&r->arena, r->column, r->count, sizeof(*r->column)));
 	r->column[r->count] =
 		(struct column){.name = name,
 				.quoted = TEXT(r, "%s", session_identifier(name).text),
@@ -236,10 +235,10 @@ static void read_definition(struct reading *r)
 		session_field(r->session);
 		shown = session_field(r->session);
 	}
-	char *text = text_allocated(arena_alloc(&r->arena, shown.bytes + 1));
+	char *text = allocated(arena_alloc(&r->arena, shown.bytes + 1));
 	memcpy(text, shown.text, shown.bytes);
 	session_finish(r->session);
-	out.sql.from = text_allocated(fmemopen(text, shown.bytes + !shown.bytes, "r"));
+	out.sql.from = allocated(fmemopen(text, shown.bytes + !shown.bytes, "r"));
 	if (!r->session->error && !r->table->is_sequence) {
 		if (sql_read(&out.sql) > 0)
 			rewrite_columns(r, &out);
@@ -347,7 +346,7 @@ static void ask_of_rows(struct reading *r, const char *first, struct buffer *fie
 static void write_rows(struct reading *r, FILE *to)
 {
 	struct session *session = r->session;
-	bool *is_string = text_allocated(arena_alloc(&r->arena, r->count + 1));
+	bool *is_string = allocated(arena_alloc(&r->arena, r->count + 1));
 	struct buffer fields = {}, names = {};
 	FILE *select = buffer_begin(&fields), *list = buffer_begin(&names);
 	const char *has_empty_shape = "0";

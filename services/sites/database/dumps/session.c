@@ -11,7 +11,6 @@
 
 #include "src/base/log.h"
 #include "src/base/subprocess.h"
-#include "src/worker/text.h"
 
 /* The reader of a dump can be slow. A site's limit for one statement is for its pages. */
 #define SETTINGS                                                                     \
@@ -66,8 +65,8 @@ void session_open(struct session *session, const struct database *database)
 		fatal("start " CLIENT);
 	close(in[0]);
 	signal(SIGPIPE, SIG_IGN);
-	session->to = text_allocated(fdopen(in[1], "w"));
-	session->from = text_allocated(fdopen(out, "r"));
+	session->to = allocated(fdopen(in[1], "w"));
+	session->from = allocated(fdopen(out, "r"));
 	fputs(SETTINGS, session->to);
 }
 
@@ -179,15 +178,14 @@ char ***session_rows(struct session *session, struct arena *arena, size_t fields
 	char ***rows = nullptr;
 
 	for (size_t count = 0;; count++) {
-		rows = text_allocated(arena_grow(arena, rows, count, sizeof(*rows)));
+		rows = allocated(arena_grow(arena, rows, count, sizeof(*rows)));
 		rows[count] = nullptr;
 		if (!session_next_row(session))
 			return rows;
-		rows[count] = text_allocated(arena_alloc(arena, fields * sizeof(**rows)));
+		rows[count] = allocated(arena_alloc(arena, fields * sizeof(**rows)));
 		for (size_t i = 0; i < fields; i++) {
 			const struct field field = session_field(session);
-			rows[count][i] =
-				text_allocated(arena_strndup(arena, field.text, field.bytes));
+			rows[count][i] = allocated(arena_strndup(arena, field.text, field.bytes));
 		}
 	}
 }

@@ -134,9 +134,7 @@ void folder_size_follow(struct folder_size *folder, const char *path)
 	*folder = (struct folder_size){.watch = watch};
 	if (watch < 0)
 		return;
-	folder->path = strdup(path);
-	if (!folder->path)
-		fatal("watch %s", path);
+	folder->path = allocated(strdup(path));
 	enqueue_all(folder);
 	folder->partial = folder->first != NULL;
 }
