@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "src/base/descriptor.h"
+#include "src/base/log.h"
 
 static int fill(int fd, const char *data, size_t size, const struct replace_options *options)
 {
@@ -70,4 +71,13 @@ int replace_sync_directory(const char *path)
 	const int result = fsync(fd);
 	close(fd);
 	return result;
+}
+
+bool replace_or_warn(const char *path, const void *data, size_t size,
+		     const struct replace_options *options)
+{
+	if (replace_file(AT_FDCWD, path, data, size, options) == 0)
+		return true;
+	log_warn("write %s", path);
+	return false;
 }

@@ -3,7 +3,7 @@
  * a draft, which is then renamed.
  *
  * Relative paths start at `directory` (openat(2)). A symbolic link at the draft's or the file's
- * name is replaced, never followed. All functions return 0, or -1 with errno, and log nothing.
+ * name is replaced, never followed. Functions of type int return 0, or -1 with errno.
  *
  * For seccomp filters: they call unlinkat, openat, write, close and renameat, and fchown, fchmod
  * and fsync only where an option asks for it.
@@ -26,6 +26,9 @@ struct replace_options {
 /* After a failure the old file is unchanged and the draft is removed. */
 [[nodiscard]] int replace_file(int directory, const char *path, const void *data, size_t size,
 			       const struct replace_options *options);
+/* The same from the working directory. False with a message. */
+bool replace_or_warn(const char *path, const void *data, size_t size,
+		     const struct replace_options *options);
 /* Writes only options->draft, for a caller that checks something before it renames the draft. */
 [[nodiscard]] int replace_write_draft(int directory, const void *data, size_t size,
 				      const struct replace_options *options);

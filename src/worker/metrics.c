@@ -1,13 +1,11 @@
 #include "src/worker/metrics.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 
 #include "src/base/buffer.h"
 #include "src/base/dirname.h"
-#include "src/base/log.h"
 #include "src/base/replace.h"
 
 #define VARIABLE "METRICS_FILE"
@@ -38,8 +36,7 @@ void metrics_publish(void)
 	if (!buffer_end(&file) || !path)
 		return;
 	snprintf(draft, sizeof(draft), "%s~", path); /* a site's name may end in ".new" */
-	if (replace_file(AT_FDCWD, path, file.text, file.size, &options) < 0)
-		log_warn("write %s", path);
+	replace_or_warn(path, file.text, file.size, &options);
 }
 
 const char *metrics_directory(void)

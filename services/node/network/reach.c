@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <limits.h>
 
-#include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/run_directory.h"
 #include "src/base/small_file.h"
@@ -20,9 +19,8 @@ void reach_publish(uint32_t unreached, uint64_t round_ms)
 	const struct reach reach = {round_ms, unreached};
 	char path[PATH_MAX];
 
-	if (replace_file(AT_FDCWD, run_path(path, "reach"), &reach, sizeof(reach),
-			 &(struct replace_options){.mode = 0600}) < 0)
-		log_warn("write %s", path);
+	replace_or_warn(run_path(path, "reach"), &reach, sizeof(reach),
+			&(struct replace_options){.mode = 0600});
 }
 
 uint32_t reach_read(uint64_t since_ms, uint64_t now_ms)

@@ -12,7 +12,6 @@
 
 #include "services/operation/backup/feature.h"
 #include "src/worker/text.h"
-#include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
 
@@ -65,11 +64,7 @@ static bool write_file(const struct cluster *cluster, const char *job, const cha
 	mkdir(path_of(cluster, "", "", path), 0700);
 	const struct replace_options options = {
 		.draft = path_of(cluster, job, own, draft), .mode = 0600, .sync = true};
-	if (replace_file(AT_FDCWD, path_of(cluster, job, suffix, path), text, strlen(text),
-			 &options) == 0)
-		return true;
-	log_warn("write %s", path);
-	return false;
+	return replace_or_warn(path_of(cluster, job, suffix, path), text, strlen(text), &options);
 }
 
 bool record_write(const struct cluster *cluster, const char *job, const struct record *r)

@@ -9,7 +9,6 @@
 
 #include "services/operation/monitor/feature.h"
 #include "services/operation/monitor/report.h"
-#include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/small_file.h"
 #include "src/worker/worker.h"
@@ -39,9 +38,8 @@ static void store(const char *node, const char *report)
 	if (small_file_read(AT_FDCWD, path, boot, sizeof(boot)) > 0 &&
 	    strncmp(boot, "boot 0\n", 7) != 0 && strncmp(boot, report, strcspn(boot, "\n")) != 0)
 		rename(path, before);
-	if (replace_file(AT_FDCWD, path, report, strlen(report),
-			 &(struct replace_options){.draft = REPORTS "/~new", .mode = 0640}) < 0)
-		log_warn("write %s", path);
+	replace_or_warn(path, report, strlen(report),
+			&(struct replace_options){.draft = REPORTS "/~new", .mode = 0640});
 }
 
 /* False: the connection has ended, or the report is too large. */

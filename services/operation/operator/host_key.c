@@ -6,7 +6,6 @@
  *   supervisor worker operator-host-key FILE   writes the private key for sshd
  */
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -137,9 +136,7 @@ int operator_host_key_worker(int argc, char **argv)
 	explicit_bzero(&identity, sizeof(identity));
 	put_private(&blob, &key);
 	snprintf(pem, sizeof(pem), PEM_LINE("BEGIN") "%s\n" PEM_LINE("END"), base64(&blob, text));
-	if (replace_file(AT_FDCWD, argv[1], pem, strlen(pem),
-			 &(struct replace_options){.mode = 0640}) == 0)
-		return 0;
-	log_warn("write %s", argv[1]);
-	return 1;
+	return replace_or_warn(argv[1], pem, strlen(pem), &(struct replace_options){.mode = 0640})
+		       ? 0
+		       : 1;
 }

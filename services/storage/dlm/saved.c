@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "src/base/each.h"
-#include "src/base/log.h"
 #include "src/base/replace.h"
 #include "src/base/tree.h"
 
@@ -23,11 +22,10 @@ int saved_write(const struct wire_message *message)
 	wire_encode(bytes, message);
 	if (!tree_make(SAVED_DIRECTORY, 0700))
 		return -1;
-	if (replace_file(AT_FDCWD, path, bytes, sizeof(bytes),
-			 &(struct replace_options){.draft = NEW_PATH, .mode = 0600}) == 0)
-		return 0;
-	log_warn("write %s", path);
-	return -1;
+	return replace_or_warn(path, bytes, sizeof(bytes),
+			       &(struct replace_options){.draft = NEW_PATH, .mode = 0600})
+		       ? 0
+		       : -1;
 }
 
 bool saved_read(struct wire_message *message, const char *lockspace)

@@ -285,10 +285,7 @@ int drbd_request_repair(const uint64_t *block, size_t count)
 		}
 		sleep(1);
 	}
-	if (replace_file(AT_FDCWD, repair_path(path), block, count * sizeof(*block), &options) == 0)
-		return 0;
-	log_warn("write %s", path);
-	return -1;
+	return replace_or_warn(repair_path(path), block, count * sizeof(*block), &options) ? 0 : -1;
 }
 
 static void mark_blocks(const char *disk, FILE *list)

@@ -104,11 +104,8 @@ static bool store(const char *folder, const char *name, const void *data, size_t
 
 	snprintf(draft, sizeof(draft), "%s-%s.new", folder, name);
 	const char *path = findings_path(folder, name);
-	if (replace_file(AT_FDCWD, path, data, bytes,
-			 &(struct replace_options){.draft = draft, .mode = 0600}) == 0)
-		return true;
-	log_warn("write %s", path);
-	return false;
+	return replace_or_warn(path, data, bytes,
+			       &(struct replace_options){.draft = draft, .mode = 0600});
 }
 
 bool findings_write(const char *name, const struct damage *damage)

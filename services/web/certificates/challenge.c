@@ -40,10 +40,7 @@ static bool publish(struct challenge *challenge, const char *token, const char *
 	chmod(draft, 0755); /* for lighttpd */
 	snprintf(draft, sizeof(draft), "%s/" CHALLENGE_FOLDER "/.new", challenge->store);
 	snprintf(path, PAIR_PATH_BYTES, "%s/" CHALLENGE_FOLDER "/%.200s", challenge->store, token);
-	if (replace_file(AT_FDCWD, path, response, strlen(response), &options) == 0)
-		return true;
-	log_warn("write %s", path);
-	return false;
+	return replace_or_warn(path, response, strlen(response), &options);
 }
 
 void challenge_keep_token(const char *store, const char *name, char token[CHALLENGE_TOKEN_BYTES])

@@ -1,6 +1,5 @@
 #include "services/web/certificates/pair.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,10 +149,7 @@ int pair_write(const char *path, const char *text, size_t length, gid_t group)
 						.group = group,
 						.sync = true};
 
-	if (replace_file(AT_FDCWD, path, text, length, &options) == 0)
-		return 0;
-	log_warn("write %s", path);
-	return -1;
+	return replace_or_warn(path, text, length, &options) ? 0 : -1;
 }
 
 /* A new key, and behind it a request for these names, or a self-signed certificate. NULL: failed. */

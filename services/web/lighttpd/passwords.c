@@ -106,11 +106,9 @@ static size_t copy(const struct passwords *passwords, const struct cluster_share
 	const size_t count = take_lines(text, taken, &others);
 	if (small_file_read(AT_FDCWD, path, before, sizeof(before)) < 0 ||
 	    strcmp(before, taken) != 0) {
-		if (replace_file(AT_FDCWD, path, taken, strlen(taken),
-				 &(struct replace_options){.mode = 0600, .sync = true}) < 0) {
-			log_warn("write %s", path);
+		if (!replace_or_warn(path, taken, strlen(taken),
+				     &(struct replace_options){.mode = 0600, .sync = true}))
 			return count;
-		}
 		log_info("%s: %s has %zu passwords that count, %zu that do not", share->name, file,
 			 count, others);
 	}

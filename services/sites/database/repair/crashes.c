@@ -1,7 +1,6 @@
 #include "services/sites/database/repair/crashes.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -77,10 +76,7 @@ static bool write_text(const char *directory, const char *name, struct buffer *t
 	const struct path path = path_of(directory, name);
 
 	buffer_end(text);
-	const bool written =
-		replace_file(AT_FDCWD, path.text, text->text, text->size, &options) == 0;
-	if (!written)
-		log_warn("write %s", path.text);
+	const bool written = replace_or_warn(path.text, text->text, text->size, &options);
 	free(text->text);
 	return written;
 }
