@@ -4,14 +4,15 @@ import contextlib
 import http.client
 import json
 import os
+import pathlib
 import socket
 import subprocess
 import sys
 import threading
 
 from nodes import TOP, recipe
+from reused import OUTSIDE, SOCKETS
 
-OUTSIDE = "10.77.0.250"  # as the machines see it
 VALID_S = 240  # a certificate; it is renewed after two thirds of that
 ORDER_S = 600  # on a busy emulated machine, each of uacme's requests takes seconds
 
@@ -32,7 +33,8 @@ def pass_on(source, target):
 def lead(path, port):
     """What connects to that Unix socket reaches a port of this machine, if somebody listens there."""
     listener = socket.socket(socket.AF_UNIX)
-    listener.bind(path)
+    pathlib.Path(path).unlink(missing_ok=True)
+    listener.bind(str(path))
     listener.listen()
 
     def accept():
@@ -68,11 +70,8 @@ class World:
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / "ann"], check=True)
         self.root = "".join(line for line in chain.read_text("ascii").splitlines() if "---" not in line)
         self.public = (directory / "ann.pub").read_text("ascii").strip()
-        sockets = {14000: self.authority, 2525: self.relay}
-        for port, leads_to in sockets.items():
-            lead(str(directory / f"{port}"), leads_to)
-        os.environ["DEMO_SERVICES"] = " ".join(f"{OUTSIDE}:{port}={directory / str(port)}" for port in sockets)
-        stack.callback(os.environ.pop, "DEMO_SERVICES")
+        lead(SOCKETS[14000], self.authority)
+        lead(SOCKETS[2525], self.relay)
 
     def run(self, *command, **environment):
         with open(self.directory / "world.log", "ab") as log:
@@ -109,9 +108,9 @@ class World:
                               input=command, capture_output=True, text=True, timeout=300, check=False)
 
 
-def ordered(cluster, number):
+def ordered(cluster, number, site="a.example"):
     try:
-        return cluster.page(f"/order.php?number={number}") is True
+        return cluster.page(f"/order.php?number={number}", site) is True
     except (OSError, http.client.HTTPException, AssertionError):
         return False
 

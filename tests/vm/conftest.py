@@ -68,7 +68,13 @@ def reused_cluster():
 
 @pytest.fixture(scope="module")
 def reused(request, reused_cluster):
-    with reused_cluster.lend(request.session) as lent:
+    with reused_cluster.lend(request.session, plain=False) as lent:
+        yield lent
+
+
+@pytest.fixture(scope="module")
+def reused_plain(request, reused_cluster):
+    with reused_cluster.lend(request.session, plain=True) as lent:
         yield lent
 
 
@@ -96,7 +102,7 @@ def part_of(item):
         return item.path.stem.removeprefix("test_")
     if "cluster" in item.fixturenames:
         return "cluster"
-    return "scenarios" if hasattr(item.module, "own_machines") or {"hosting", "reused"} & set(item.fixturenames) else "machines"
+    return "scenarios" if hasattr(item.module, "own_machines") or {"hosting", "reused_cluster"} & set(item.fixturenames) else "machines"
 
 
 @pytest.hookimpl(tryfirst=True)  # -m and xdist read the markers in the same hook
@@ -105,7 +111,7 @@ def pytest_collection_modifyitems(items):
         item.add_marker(part_of(item))
         item.add_marker(pytest.mark.xdist_group("cluster" if part_of(item) == "cluster" else item.path.name))
     # The reused cluster runs until the session ends, and no other should run beside it.
-    items.sort(key=lambda item: (part_of(item) != "cluster", "reused" in item.fixturenames))
+    items.sort(key=lambda item: (part_of(item) != "cluster", "reused_cluster" in item.fixturenames, "reused_plain" in item.fixturenames))
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -1,10 +1,9 @@
 """All that a customer's site needs besides its pages, in one run, while machines die: a certificate that is renewed, files by SFTP, mail, and a
-task each minute. The authority and the mail relay are outside of the cluster."""
+task each minute. The authority and the mail relay are outside of the cluster. The tests are one story, in order."""
 
 import contextlib
 import datetime
 import json
-import os
 import random
 import shutil
 import threading
@@ -12,7 +11,7 @@ import time
 
 import pytest
 
-from nodes import own_machines, wait_for
+from nodes import SHARES, wait_for
 from outside_world import ORDER_S, OUTSIDE, PAGES, World, kind, ordered
 
 MEGABYTES = 12
@@ -24,13 +23,10 @@ pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("pebble", "sftp", "op
 
 def orders(cluster, world):
     """What the customer is given: applied while the cluster runs."""
-    with open(os.path.join(cluster.state.cluster, "cluster.conf"), encoding="ascii") as file:
-        text = file.read()
+    text = cluster.cluster_file().replace("[site b.example]\n", "[site b.example]\nmail = 2\n")
     top = f"acme = https://{OUTSIDE}:14000/dir\nacme-root = {world.root}\nmail-relay = {OUTSIDE}:2525\n"
     site = f"cron = * * * * * php tick.php\nssh-key = {world.public}\n"
-    path = world.directory / "cluster.conf"
-    path.write_text(top + text.replace("[site a.example]\n", f"[site a.example]\n{site}"), "ascii")
-    return cluster.demo("apply", str(path))
+    cluster.apply(top + text.replace("[site a.example]\n", f"[site a.example]\n{site}"))
 
 
 def upload(cluster, world, name, dies):
@@ -69,10 +65,20 @@ def assert_one_run_a_minute(ticks, cuts):
     assert all(after - before == 2 * minute and any(before <= cut < after for cut in cuts) for before, after in gaps), (ticks, cuts)
 
 
-def serves(cluster, world, measured):
-    begun = time.monotonic()
+@pytest.fixture(scope="module")
+def world(reused, tmp_path_factory):
+    for site in SHARES:
+        reused.send("data1", site, {name: text.encode() for name, text in PAGES.items()})
+    with contextlib.ExitStack() as stack:
+        outside = World(tmp_path_factory.mktemp("outside"), stack)
+        outside.open_authority(reused.port)
+        yield outside
+
+
+def test_a_customers_site_has_all_it_needs_while_machines_die(reused, world, measured):
+    cluster, begun, self_signed = reused, time.monotonic(), reused.certificate()
     orders(cluster, world)
-    wait_for("a certificate", lambda: kind(cluster) == "acme", ORDER_S)
+    wait_for("the authority's certificate", lambda: kind(cluster) == "acme" and cluster.certificate() != self_signed, ORDER_S)
     first = cluster.certificate()
     measured("customer: its first certificate from an authority after, s", round(time.monotonic() - begun, 1))
     wait_for("an order while the relay is away", lambda: ordered(cluster, 0))
@@ -95,11 +101,10 @@ def serves(cluster, world, measured):
     assert_one_run_a_minute(ticks, cuts)
 
 
-def test_a_customers_site_has_all_it_needs_while_machines_die(measured, tmp_path):
-    with own_machines("customer") as cluster, contextlib.ExitStack() as stack:
-        cluster.make_site(a=PAGES)
-        world = World(tmp_path, stack)
-        cluster.up()
-        world.open_authority(cluster.port)
-        cluster.wait_home()
-        serves(cluster, world, measured)
+def test_an_hourly_limit_outlasts_a_power_cut(reused, world):
+    for number in range(10, 13):
+        wait_for("an order", lambda number=number: ordered(reused, number, "b.example"))
+    wait_for("the limit", lambda: "0 refused, 1 wait" in reused.service("data2", "mail")["why"] and "Subject: Order 11" in world.mails())
+    reused.demo("kill", "data2")
+    wait_for("the other node to hold it back", lambda: "b.example is at its hourly limit" in json.dumps(reused.service("data1", "mail")))
+    assert [subject for subject in world.mails() if len(subject.split()[-1]) == 2] == ["Subject: Order 10", "Subject: Order 11"]

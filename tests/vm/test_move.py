@@ -18,7 +18,7 @@ import threading
 
 from nodes import TOP, recipe, wait_for
 from outside_world import pass_on
-from reused import HTTPS_SOCKET, OUTSIDE
+from reused import OUTSIDE, SOCKETS
 
 sys.path.append(os.path.join(TOP, "tests", "system"))
 import process_cluster  # noqa: E402
@@ -77,8 +77,8 @@ def second_cluster(vms, home):
         for address, port in ways.items():
             stack.enter_context(relay(socket.create_server(address), lambda port=port: host.submit(
                 socket.create_connection, ("127.0.0.1", port)).result()))
-        HTTPS_SOCKET.unlink(missing_ok=True)
-        stack.enter_context(relay(socket.create_server(str(HTTPS_SOCKET), family=socket.AF_UNIX),
+        SOCKETS[443].unlink(missing_ok=True)
+        stack.enter_context(relay(socket.create_server(str(SOCKETS[443]), family=socket.AF_UNIX),
                                   lambda: socket.create_connection((one.address("web1"), 443))))
         yield one
 

@@ -6,18 +6,18 @@ crashed when it unmounted the filesystem.
 
 import pathlib
 import re
-import shutil
 import time
 
-from nodes import TOP, UP_S, own_machines, wait_for
+from nodes import TOP, UP_S, wait_for
+from reused import PLAIN_PROGRAMS
 
-BUSYBOX = "/usr/share/supervisor/site/busybox"
+BUSYBOX = f"{PLAIN_PROGRAMS}/busybox"
 # One shell for the whole test, so that its working directory stays in use.
 SHELL = f"""trap '. /data/b.example/step' USR1
 echo listening
 while :; do {BUSYBOX} sleep 1; done
 """
-SERVICE = f"kind = daemon\nstart = {BUSYBOX} sh /usr/share/supervisor/site/shell\ncapabilities = all\n"
+SERVICE = f"kind = daemon\nstart = {BUSYBOX} sh /data/b.example/shell\ncapabilities = all\nneeds = ocfs2\n"
 PLACE = "/data/a.example/moved"
 NAMES = ("a/one", "b/one", "b/two", "b/three")
 
@@ -25,6 +25,7 @@ NAMES = ("a/one", "b/one", "b/two", "b/three")
 class Shells:
     def __init__(self, cluster):
         self.cluster, self.steps = cluster, 0
+        cluster.send("data1", "b.example", {"shell": SHELL.encode()})
         folder = pathlib.Path(cluster.directory, "applied")
         profile = pathlib.Path(TOP, "profiles/data.profile").read_text().replace("\nservices = ", "\nservices = shell ", 1)
         for name, text in {"cluster.conf": cluster.cluster_file(), "services/shell.service": SERVICE, "profiles/data.profile": profile}.items():
@@ -43,23 +44,19 @@ class Shells:
         return found[2].split()
 
 
-def test_a_directory_in_use_is_found_under_its_new_name_only():
-    with own_machines("moved", plain=True) as cluster:
-        cluster.make_site()
-        shutil.copy("/bin/busybox", cluster.site)
-        pathlib.Path(cluster.site, "shell").write_text(SHELL)
-        cluster.up()
-        shells = Shells(cluster)
-        shells.run("data1", f"{BUSYBOX} mkdir -p {PLACE}/a/one {PLACE}/b && cd {PLACE}/a/one")
-        look = f'for name in {" ".join(NAMES)}; do if [ -d {PLACE}/$name ]; then result="$result $name"; fi; done'
-        for old, new in zip(NAMES, (*NAMES[1:], NAMES[0])):
-            shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
-            assert shells.run("data1", look) == [new]
-        at_once = "for copy in 1 2 3; do (until [ -d {0} ]; do :; done) & jobs=\"$jobs $!\"; done"
-        for old, new in (("a/one", "b/one"), ("b/one", "a/one")) * 4:
-            shells.run("data1", "jobs=; " + at_once.format(f"{PLACE}/{new}"))
-            shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
-            shells.run("data1", "wait $jobs")
-        shells.run("data1", "cd /")
-        cluster.demo("stop", "data1")
-        assert "Busy inodes" not in cluster.console("data1")
+def test_a_directory_in_use_is_found_under_its_new_name_only(reused_plain):
+    cluster = reused_plain
+    shells = Shells(cluster)
+    shells.run("data1", f"{BUSYBOX} mkdir -p {PLACE}/a/one {PLACE}/b && cd {PLACE}/a/one")
+    look = f'for name in {" ".join(NAMES)}; do if [ -d {PLACE}/$name ]; then result="$result $name"; fi; done'
+    for old, new in zip(NAMES, (*NAMES[1:], NAMES[0])):
+        shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
+        assert shells.run("data1", look) == [new]
+    at_once = "for copy in 1 2 3; do (until [ -d {0} ]; do :; done) & jobs=\"$jobs $!\"; done"
+    for old, new in (("a/one", "b/one"), ("b/one", "a/one")) * 4:
+        shells.run("data1", "jobs=; " + at_once.format(f"{PLACE}/{new}"))
+        shells.run("data2", f"{BUSYBOX} mv {PLACE}/{old} {PLACE}/{new}")
+        shells.run("data1", "wait $jobs")
+    shells.run("data1", "cd /")
+    cluster.demo("stop", "data1")
+    assert "Busy inodes" not in cluster.console("data1")

@@ -1,13 +1,12 @@
 """A site changes its PHP version and back while clients load it. A version that no site uses leaves the node's memory."""
 
-import pathlib
 import re
 
-from nodes import of_role, own_machines, wait_for
+from nodes import SHARES, of_role, wait_for
+from reused import CACHE_MIB
 from visitors import Visitors
 from vm_settings import apply, says
 
-CACHE_MIB = 256
 NUMBER = "PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION"
 PAGES = {
     "version.php": f"<?php echo {NUMBER}, extension_loaded('intl') ? '' : ' without extensions';",
@@ -39,42 +38,38 @@ def pid_and_limit(cluster, node):
     return cluster.service(node, "php-cgi@a.example")["pid"], int(cluster.read(node, "/sys/fs/cgroup/supervisor/slice=a.example/memory.max"))
 
 
-def test_a_site_changes_its_version_and_back_and_no_request_fails(measured):
-    with own_machines("php-versions", {"DEMO_HOLD": "60s"}) as cluster:
-        cluster.make_site(a=PAGES, b=PAGES)
-        cluster.state.make()
-        for node in of_role("php"):  # the demo's own cache disks have no room for a version
-            with open(f"{cluster.state.disks}/{node}-cache.raw", "wb") as disk:
-                disk.truncate(CACHE_MIB << 20)
-        cluster.up()
-        cluster.wait_home()
-        assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]
+def test_a_site_changes_its_version_and_back_and_no_request_fails(reused, measured):
+    cluster = reused
+    for site in SHARES:
+        cluster.send("data1", site, {name: text.encode() for name, text in PAGES.items()})
+    wait_for("the pages", lambda: all(says(cluster, "/version.php", site) for site in SHARES))
+    assert [says(cluster, "/version.php", site) for site in ("a.example", "b.example")] == ["8.4", "8.2"]
+    wait_placed(cluster, "8.2 in use, 8.4 in use")
+    home = cluster.page("/who.php")["php"]
+    assert "mprotect" not in cluster.do(home, "log", "php-cgi@a.example")
+    both = cluster.cluster_file()
+    both = both.replace("[site a.example]\n", "[site a.example]\ncron = * * * * * php task.php\n")
+    with Visitors(cluster, timeout=120) as visitors:
+        before = pinned_mib(cluster, home)
+        apply(cluster, re.sub(r"php-version = .*\n", "", both))
+        wait_placed(cluster, "8.2 in use, 8.4 on the cache disk")
+        wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.2")
+        wait_for("the memory is free", lambda: before - pinned_mib(cluster, home) > 35)
+        measured("memory that an unused version frees, MiB", before - pinned_mib(cluster, home))
+
+        apply(cluster, both)
         wait_placed(cluster, "8.2 in use, 8.4 in use")
-        home = cluster.page("/who.php")["php"]
-        assert "mprotect" not in cluster.do(home, "log", "php-cgi@a.example")
-        both = pathlib.Path(cluster.state.cluster, "cluster.conf").read_text(encoding="ascii")
-        both = both.replace("[site a.example]\n", "[site a.example]\ncron = * * * * * php task.php\n")
-        with Visitors(cluster, timeout=120) as visitors:
-            before = pinned_mib(cluster, home)
-            apply(cluster, re.sub(r"php-version = .*\n", "", both))
-            wait_placed(cluster, "8.2 in use, 8.4 on the cache disk")
-            wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.2")
-            wait_for("the memory is free", lambda: before - pinned_mib(cluster, home) > 35)
-            measured("memory that an unused version frees, MiB", before - pinned_mib(cluster, home))
+        wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.4")
+    assert visitors.bad == [], cluster.do("web1", "log", "lighttpd") + cluster.do("web1", "log", "backends")
+    measured("requests during both changes; the longest, s", (len(visitors.good), visitors.longest()))
+    wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
 
-            apply(cluster, both)
-            wait_placed(cluster, "8.2 in use, 8.4 in use")
-            wait_for("its pages", lambda: says(cluster, "/version.php", "a.example") == "8.4")
-        assert visitors.bad == [], cluster.do("web1", "log", "lighttpd") + cluster.do("web1", "log", "backends")
-        measured("requests during both changes; the longest, s", (len(visitors.good), visitors.longest()))
-        wait_for("its task", lambda: says(cluster, "/task.txt", "a.example") == "8.4 8.4", 300)
-
-        # The other site gets a part of the version's memory, without a restart.
-        pid, limit = pid_and_limit(cluster, home)
-        apply(cluster, both.replace("php-version = 8.2\n", ""))
-        wait_placed(cluster, "8.2 on the cache disk, 8.4 in use")
-        new_pid, new_limit = pid_and_limit(cluster, home)
-        assert new_pid == pid and new_limit > limit
-        cluster.demo("stop", "php2")
-        assert "busy" not in cluster.console("php2")
-        assert says(cluster, "/version.php", "b.example") == "8.4"
+    # The other site gets a part of the version's memory, without a restart.
+    pid, limit = pid_and_limit(cluster, home)
+    apply(cluster, both.replace("php-version = 8.2\n", ""))
+    wait_placed(cluster, "8.2 on the cache disk, 8.4 in use")
+    new_pid, new_limit = pid_and_limit(cluster, home)
+    assert new_pid == pid and new_limit > limit
+    cluster.demo("stop", "php2")
+    assert "busy" not in cluster.console("php2")
+    assert says(cluster, "/version.php", "b.example") == "8.4"

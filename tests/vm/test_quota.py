@@ -7,7 +7,7 @@ import tarfile
 
 import pytest
 
-from nodes import CommandFailed, own_machines, wait_for
+from nodes import CommandFailed, wait_for
 from scripted import Scripted
 
 MIB = 1 << 20
@@ -26,15 +26,12 @@ def usage(cluster, site, node):
 
 
 @pytest.fixture(scope="module")
-def machines():
-    with own_machines("quota", plain=True) as cluster:
-        cluster.make_site()
-        cluster.up()
-        cluster.wait_home()
-        apply(cluster, SHOP.format(1003) + BLOG.format("blog.example"))
-        for node in ("data1", "data2"):
-            wait_for("the quotas", lambda node=node: usage(cluster, "shop.example", node) >= 0)
-        yield cluster
+def machines(reused_plain):
+    cluster = reused_plain
+    apply(cluster, SHOP.format(1003) + BLOG.format("blog.example"))
+    for node in ("data1", "data2"):
+        wait_for("the quotas", lambda node=node: usage(cluster, "shop.example", node) >= 0)
+    return cluster
 
 
 def test_the_site_that_fills_the_disk_stops_alone_and_returns(tmp_path):
