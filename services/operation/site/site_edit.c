@@ -7,13 +7,6 @@
 #include "src/clusterfile/document.h"
 #include "src/clusterfile/sections.h"
 
-static const char *allocated(const char *text)
-{
-	if (!text)
-		fatal("edit the cluster file");
-	return text;
-}
-
 static size_t key_length(const char *setting)
 {
 	return strspn(setting, ALPHANUMERIC "-_");
