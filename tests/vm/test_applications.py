@@ -25,6 +25,16 @@ echo $first ? 'first login' : 'later', ': error ', $link ? mysqli_errno($link) :
 GONE_DURING_LOGIN = b"first login: error 2006"  # WordPress does not repeat it. A refused connection is 2002.
 
 
+def a_restore_takes_a_post_back(cluster, writer):
+    kept, image = writer.publish("kept", "Ten boxes.", picture(190))
+    cluster.demo("client", "backup", "now", BLOG, timeout=1200)
+    mistake, later_image = writer.publish("mistake", "No boxes.", picture(191))
+    cluster.demo("client", "restore", BLOG, "--yes", timeout=1800)
+    wait_for("the restored site", lambda: writer.ask(kept)[0] == 200 or time.sleep(3), PATIENCE_S)
+    assert "Ten boxes." in writer.page(kept) and writer.ask(image) == (200, picture(190))
+    assert writer.ask(mistake)[0] == writer.ask(later_image)[0] == 404
+
+
 def writes_while_machines_die(cluster, writer, measured, reconnects):
     """`reconnects`: a page that has logged in to the lost database server asks the next one. Else it fails, as if its own machine had died."""
     posts = []
@@ -82,10 +92,14 @@ def sleeps_while_machines_die(cluster, writer):
         cluster.wait_home(PATIENCE_S)
 
 
-def test_wordpress(measured):
-    """The demo sends the form of its installer."""
+def test_wordpress(monkeypatch, measured):
+    """The demo as docs/start/demo.md shows it to a buyer, with its backups and its mail relay. It sends the form of the installer."""
+    monkeypatch.delenv("DEMO_OUTSIDE")
     with own_machines("wordpress") as cluster:
+        begun = time.monotonic()
         cluster.up_with("wordpress")
+        measured("seconds until WordPress is installed", round(time.monotonic() - begun))
+        assert "htaccess = yes" in cluster.cluster_file().partition(f"[site {BLOG}]")[2].partition("[")[0]
         writer = Blogger(f"http://127.0.0.1:{cluster.port}/", PATIENCE_S)
         writer.log_in(recipe.application.USER, cluster.password())
         writer.choose_permalinks()
@@ -94,6 +108,8 @@ def test_wordpress(measured):
             pids = {node: service["pid"] for node in of_role("php") for service in cluster.status(node)["services"]
                     if service["name"] == f"php-cgi@{site}" and service["pid"]}
             assert {cluster.process_status(node, pid)["Name"] for node, pid in pids.items()} == {f"php-fpm{version}"}
+        wait_for("WordPress' own mail", lambda: "New WordPress Site" in cluster.demo("mail").stdout or time.sleep(3), PATIENCE_S)
+        a_restore_takes_a_post_back(cluster, writer)
         cluster.send("data1", BLOG, {"wordpress/wp-content/db-error.php": DB_ERROR})
         writes_while_machines_die(cluster, writer, measured, reconnects=True)
         sleeps_while_machines_die(cluster, writer)
