@@ -23,10 +23,10 @@
 	     each_line_next(&(it));)
 
 /* Over the `bytes` that one read(2) of inotify has put into `buffer`; none for -1. */
-#define FOR_EACH_EVENT(it, buffer, bytes)                             \
-	for (const struct inotify_event *it = (const void *)(buffer); \
-	     (const char *)(it) - (buffer) < (bytes);                 \
-	     (it) = (const void *)((it)->name + (it)->len))
+#define FOR_EACH_EVENT(it, buffer, bytes)                               \
+	for (const struct inotify_event *(it) = (const void *)(buffer); \
+	     (const char *)(it) - (buffer) < (bytes);                   \
+	     (it) = (const void *)((const char *)((it) + 1) + (it)->len))
 
 struct each_entry {
 	DIR *in;

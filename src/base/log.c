@@ -95,10 +95,3 @@ void fatalx(const char *fmt, ...)
 	EMIT(0);
 	exit(1);
 }
-
-void *allocated(void *memory)
-{
-	if (!memory)
-		fatalx("out of memory");
-	return memory;
-}

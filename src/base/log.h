@@ -31,7 +31,13 @@ void log_warnx(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Exit codes 1: the system said no. Usage errors are the caller's exit(2). */
 _Noreturn void fatal(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 _Noreturn void fatalx(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
 /* Returns its argument; NULL is fatal. */
-[[gnu::returns_nonnull]] void *allocated(void *memory);
+static inline void *allocated(void *memory)
+{
+	if (!memory)
+		fatalx("out of memory");
+	return memory;
+}
 
 #endif

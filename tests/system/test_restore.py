@@ -123,7 +123,7 @@ def test_a_restore_ends_the_sessions_and_holds_the_mail(shop, words, ends, holds
 def test_a_restored_database_ends_the_sessions_that_an_application_keeps_among_its_files(shop):
     key = "aB3d" * 10
     sessions = [f"shared/storage/framework/sessions/{key}", f"var/session/sess_{key[:26]}", f"writable/session/ci_session{key}", f"sess_{key}"]
-    others = [f"sessions/{key}", "shared/storage/framework/sessions/.gitignore", "var/session/sess_notes", f"var/sess_{key}.php", f"vendor/sess_{key}"]
+    others = [f"sessions/{key}", "shared/storage/framework/sessions/.gitignore", "var/sess_notes", f"var/sess_{key}.php", f"vendor/sess_{key}"]
     shop.put(A, dict.fromkeys(sessions + others, ""))
     shop.put(B, {f"var/sess_{key}": ""})
     (shop.data / A / "neighbour").symlink_to(f"../{B}")

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <string.h>
 
 #include "services/operation/quarantine/quarantine.c" /* NOLINT(bugprone-suspicious-include) */
 
