@@ -41,7 +41,7 @@ def kept(s):
     for name in ("writer.log.1", "writer.log"):
         if os.path.exists(os.path.join(s.run, "log", name)):
             with open(os.path.join(s.run, "log", name), encoding="ascii") as file:
-                text += file.read()
+                text += "".join(line for line in file if line.endswith("\n"))  # one may be being written
     return [line.split("Z ", 1)[1] for line in text.splitlines()]
 
 
