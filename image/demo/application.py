@@ -28,7 +28,7 @@ from baking.debs import Debs  # noqa: E402
 
 KNOWN = os.path.join(TOP, "image", "demo", "apps")
 USER = "admin"  # whom the installers are told to make
-INSTALL_SECONDS = 600
+INSTALL_SECONDS = 3600  # a slow host needs over ten minutes. PHP ends an installer that computes for too long
 PHP_FILES = (".php", ".inc")
 
 Say = Callable[[str], None]
