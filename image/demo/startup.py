@@ -5,6 +5,7 @@ import dataclasses
 import fnmatch
 import os
 import queue
+import re
 import threading
 import time
 from typing import Any
@@ -61,6 +62,13 @@ def has_mounted(status: Status) -> bool:
     return bool(status) and "ocfs2" not in [service["name"] for service in late_services(status)]
 
 
+def copied(status: Status) -> str | None:
+    """How far the machine is with the sites' first files. None: it copies none."""
+    said = next((service.get("why", "") for service in status.get("services", ()) if service["name"] == "share-files"), None)
+    found = re.search(r"(\d+) of (\d+) files", said or "")
+    return "/".join(found.groups()) if found else "0" if said == "" else None
+
+
 def advice(name: str, status: Status) -> list[str]:
     """Names the service that holds a machine up, and the command that tells more."""
     candidates = [service for service in late_services(status) if service["state"] == "failed"] or step_of(status)[1]
@@ -102,12 +110,16 @@ class Startup:
         self.movement = Movement()
         self.answer = ""  # the site's last one; "": it is not being asked
 
+    def copies(self, status: Status) -> bool:
+        """An application's page needs all its files. Beside four more machines, a small host copies them several times slower."""
+        return bool(self.demo.cluster.app) and has_mounted(status) and copied(status) is not None
+
     def watch(self, machine: Any) -> None:
         """Thread: reports each status of the machine until it is ready."""
         while not self.stop.is_set() and machine.running():
             if (status := self.demo.node_status(machine, STALL_S)) is not None:  # waits in the port until the machine reads it
                 self.changes.put((machine, status))
-                if status.get("ready"):
+                if status.get("ready") and not self.copies(status):
                     return
             self.stop.wait(1 if status is None else POLL_S)
 
@@ -127,7 +139,7 @@ class Startup:
             if machine:
                 self.statuses[machine.name] = news
                 self.movement.note(machine.name, sum(service["state"] == "ready" for service in news.get("services", ())))
-                self.progress.set(machine.name, *phase_of(news))
+                self.progress.set(machine.name, *(("services", f"{copied(news)} files copied") if self.copies(news) else phase_of(news)))
                 return False
             code, reason = news
             self.answer = f"{code or ''} {reason}".strip()
@@ -154,8 +166,8 @@ class Startup:
 
     def head_start_is_over(self) -> bool:
         limit_s = min(HEAD_START_S, (self.demo.deadline_s or STALL_S) / 3)
-        return self.movement.still_s() > limit_s or all(
-            has_mounted(self.statuses.get(machine.name, {})) or not machine.running() for machine in first_machines(self.demo.permanent()))
+        statuses = [self.statuses.get(machine.name, {}) for machine in first_machines(self.demo.permanent()) if machine.running()]
+        return self.movement.still_s() > limit_s or all(has_mounted(status) and not self.copies(status) for status in statuses)
 
     def start_later_ones(self) -> None:
         with contextlib.suppress(Busy), self.demo.state.locked():

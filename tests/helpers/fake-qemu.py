@@ -6,6 +6,7 @@ FAKE_QEMU names a directory; the file NODE in it may hold words that make the ma
     panics    speaks, never answers, ends soon
     mute      speaks, never answers
     stuck     answers, but never mounts its disk
+    copies    is ready, but never done with a site's files
     late      takes two seconds to open its sockets
     deaf      does not listen to `supervisor poweroff`, nor to the power button
 """
@@ -30,6 +31,7 @@ from ethernet import Guest, TinyHost
 WORDS = sys.argv[1:]
 NAME = WORDS[WORDS.index("-name") + 1] if "-name" in WORDS else ""
 STATUS = {"ready": True, "services": []}
+COPIES = STATUS | {"services": [*STATUS["services"], {"name": "share-files", "state": "ready", "why": "app.example: 7 of 9 files"}]}
 STUCK = {"ready": False, "services": [{"name": "drbd", "state": "ready"}, {"name": "ocfs2", "state": "starting", "why": "no READY=1 from it"}]}
 
 
@@ -56,7 +58,7 @@ def answer(sock, session, words):
         sock.sendall(agent.HEADER.pack(agent.MAGIC, session, kind, len(data), 0) + data)
 
     if words[0] == "status":
-        say(agent.STDOUT, json.dumps(STUCK if "stuck" in illness() else STATUS).encode())
+        say(agent.STDOUT, json.dumps(STUCK if "stuck" in illness() else COPIES if "copies" in illness() else STATUS).encode())
     elif words[0] == "echo":
         say(agent.STDOUT, " ".join(words[1:]).encode() + b"\n")
         say(agent.STDERR, b"complaint\n")

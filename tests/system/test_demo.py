@@ -370,12 +370,27 @@ def test_the_other_machines_start_when_the_data_disk_is_mounted(demo):
     impatient(demo, HEAD_START_S=3600, STALL_S=36000)
     demo.ill("data2", "stuck")
     waiting = demo.start("up")
-    until(lambda: "data2    services 1/2 mounting the data disk" in waiting.stderr.readline())
+    assert any("data2    services 1/2 mounting the data disk" in line or print(line) for line in waiting.stderr)
     until(lambda: demo.nodes()["data1"] == "ready")
     assert len(demo.pids()) == 3
     demo.ill("data2")
     waiting.communicate(timeout=60)
     assert waiting.returncode == 0 and "off" not in demo.nodes().values()
+
+
+def test_the_other_machines_wait_until_an_application_is_copied(demo, tmp_path):
+    """On two cores, they took most of the time that the data machines needed for WordPress' files."""
+    (tmp_path / "app").mkdir()
+    impatient(demo, HEAD_START_S=3600, STALL_S=36000)
+    demo.ill("data1", "copies")
+    waiting = demo.start("--app", str(tmp_path / "app"), "up")
+    assert any("data1    services 7/9 files copied" in line or print(line) for line in waiting.stderr)
+    until(lambda: demo.nodes()["data2"] == "ready")
+    assert len(demo.pids()) == 3
+    demo.ill("data1")
+    until(lambda: "off" not in demo.nodes().values())
+    waiting.kill()
+    waiting.communicate()
 
 
 def test_a_data_machine_that_is_stuck_does_not_keep_the_voters_off(demo):
