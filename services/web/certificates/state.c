@@ -96,6 +96,7 @@ static void read_site(struct reader *reader, char *line)
 	reader->site = site && !site->was_known ? site : NULL;
 	if (!reader->site)
 		return;
+	// NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a cluster without sites finds none
 	const bool unchanged = take_number(&rest) == site->share->digest;
 	const time_t requested = take_time(&rest);
 	reader->least = !reader->same_authority ? PAUSE_COUNT
