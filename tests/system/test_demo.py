@@ -367,7 +367,7 @@ def impatient(demo, **limits):
 
 
 def test_the_other_machines_start_when_the_data_disk_is_mounted(demo):
-    impatient(demo, HEAD_START_S=3600, STALL_S=36000)
+    impatient(demo, HEAD_START_S=3600, STALL_S=900)
     demo.ill("data2", "stuck")
     waiting = demo.start("up")
     assert any("data2    services 1/2 mounting the data disk" in line or print(line) for line in waiting.stderr)
@@ -381,7 +381,7 @@ def test_the_other_machines_start_when_the_data_disk_is_mounted(demo):
 def test_the_other_machines_wait_until_an_application_is_copied(demo, tmp_path):
     """On two cores, they took most of the time that the data machines needed for WordPress' files."""
     (tmp_path / "app").mkdir()
-    impatient(demo, HEAD_START_S=3600, STALL_S=36000)
+    impatient(demo, HEAD_START_S=3600, STALL_S=900)
     demo.ill("data1", "copies")
     waiting = demo.start("--app", str(tmp_path / "app"), "up")
     assert any("data1    services 7/9 files copied" in line or print(line) for line in waiting.stderr)
