@@ -17,7 +17,7 @@ SHELL = f"""trap '. /data/b.example/step' USR1
 echo listening
 while :; do {BUSYBOX} sleep 1; done
 """
-SERVICE = f"kind = daemon\nstart = {BUSYBOX} sh /data/b.example/shell\ncapabilities = all\nneeds = ocfs2\n"
+SERVICE = f"kind = daemon\nstart = {BUSYBOX} sh /data/b.example/shell\ncapabilities = all\nrequires = ocfs2\n"
 PLACE = "/data/a.example/moved"
 NAMES = ("a/one", "b/one", "b/two", "b/three")
 
