@@ -41,21 +41,26 @@ static int end_one(void *count, int fd, const char *name, int depth)
 	return 0;
 }
 
-/* The names of PHP's own handler, of CodeIgniter, and in its folder of Laravel. */
-static bool is_applications(const char *name, bool in_laravel)
-{
-	const size_t prefix = starts_with(name, "sess_")	? strlen("sess_")
-			      : starts_with(name, "ci_session") ? strlen("ci_session")
-								: 0;
-	const size_t id = strspn(name + prefix, ALPHANUMERIC ",-");
-
-	return !name[prefix + id] && (prefix ? id >= ID_MIN : in_laravel && id == LARAVEL_ID);
-}
-
 struct search {
 	long *count;
 	const char *folder, *parent; /* their names */
 };
+
+/* The names of PHP's own handler, of CodeIgniter, and in its folder of Laravel. An ID may have
+ * dashes, but so has a person's file: those count only in a folder for sessions. */
+static bool is_applications(const char *name, const struct search *at)
+{
+	const size_t prefix = starts_with(name, "sess_")	? strlen("sess_")
+			      : starts_with(name, "ci_session") ? strlen("ci_session")
+								: 0;
+	const size_t id =
+		strspn(name + prefix,
+		       starts_with(at->folder, "session") ? ALPHANUMERIC ",-" : ALPHANUMERIC);
+	const bool in_laravel =
+		strcmp(at->folder, "sessions") == 0 && strcmp(at->parent, "framework") == 0;
+
+	return !name[prefix + id] && (prefix ? id >= ID_MIN : in_laravel && id == LARAVEL_ID);
+}
 
 /* What cannot be read here, PHP cannot read either. */
 static int end_applications(void *owner, int fd, const struct dirent *entry, int depth)
@@ -69,9 +74,7 @@ static int end_applications(void *owner, int fd, const struct dirent *entry, int
 		struct search next = {at->count, name, at->folder};
 		fd_close(below, tree_walk_entries(below, depth + 1, &next, end_applications));
 	}
-	if (entry->d_type == DT_REG &&
-	    is_applications(name, strcmp(at->folder, "sessions") == 0 &&
-					  strcmp(at->parent, "framework") == 0))
+	if (entry->d_type == DT_REG && is_applications(name, at))
 		*at->count += unlinkat(fd, name, 0) == 0;
 	return 0;
 }

@@ -124,6 +124,8 @@ def test_a_restored_database_ends_the_sessions_that_an_application_keeps_among_i
     key = "aB3d" * 10
     sessions = [f"shared/storage/framework/sessions/{key}", f"var/session/sess_{key[:26]}", f"writable/session/ci_session{key}", f"sess_{key}"]
     others = [f"sessions/{key}", "shared/storage/framework/sessions/.gitignore", "var/sess_notes", f"var/sess_{key}.php", f"vendor/sess_{key}"]
+    sessions.append(f"var/sessions/sess_{key},-")
+    others.append("var/sess_notes-from-the-january-meeting")
     shop.put(A, dict.fromkeys(sessions + others, ""))
     shop.put(B, {f"var/sess_{key}": ""})
     (shop.data / A / "neighbour").symlink_to(f"../{B}")
