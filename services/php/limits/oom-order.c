@@ -55,10 +55,10 @@ static bool is_slice(const char *name)
 /* Without cached files, which the kernel frees before it kills. */
 static uint64_t bytes_used(int slice)
 {
-	char current[32], stat[4096] = "\n";
+	char current[32], stat[4096];
 
 	small_file_read(slice, "memory.current", current, sizeof(current));
-	small_file_read(slice, "memory.stat", stat + 1, sizeof(stat) - 1);
+	small_file_read(slice, "memory.stat", stat, sizeof(stat));
 	const uint64_t all = str_number_after(current, "");
 	const uint64_t cached = str_number_after(stat, "active_file ") +
 				str_number_after(stat, "inactive_file ") +
