@@ -1,4 +1,4 @@
-"""docs/troubleshoot/hacked.md on a cluster of processes. NFS, nginx and the firewall are left to tests/vm/test_hacked.py."""
+"""docs/troubleshoot/hacked.md on a cluster of processes. NFS, nginx and the firewall are left to tests/vm/test_day_two.py."""
 
 from backup_cluster import pytestmark  # noqa: F401
 from operated import operated

@@ -231,6 +231,7 @@ class Cloud:
 
     def __init__(self, folder):
         self.folder, self.servers = folder, []
+        self.outside = open("/proc/thread-self/ns/net")
         kernel_faults.watch(folder)
         self.accelerator = Accelerator("kvm" if runs_well(str(folder), "-accel", "kvm", "-cpu", "host") else "tcg")
         self.environment = {**os.environ, "BUILD": BUILD, "CACHE": str(CACHE), "TARGET": "", "XDG_CONFIG_HOME": str(folder), "SSH_AUTH_SOCK": "",
@@ -257,8 +258,7 @@ class Cloud:
         return self.folder / out
 
     def let_the_client_bake(self):
-        """Call this before open(). Only the image builder leaves the namespace, for Debian's archive. RELEASE makes its images differ."""
-        self.outside = open("/proc/thread-self/ns/net")
+        """Only the image builder leaves the namespace, for Debian's archive. RELEASE makes its images differ."""
         script = self.folder / "package/usr/lib/supervisor/image/installed"
         real = script.rename(script.with_name("installed.real"))
         script.write_text(f'#!/bin/sh\nexec nsenter --net=/proc/{os.getpid()}/fd/{self.outside.fileno()} {real} "$@" '
@@ -318,9 +318,9 @@ class Cloud:
     @contextlib.contextmanager
     def open(self):
         libc = ctypes.CDLL(None)
-        with open("/proc/thread-self/ns/net") as outside, contextlib.ExitStack() as stack:
+        with contextlib.ExitStack() as stack:
             assert libc.unshare(CLONE_NEWNET) == 0
-            stack.callback(libc.setns, outside.fileno(), CLONE_NEWNET)
+            stack.callback(libc.setns, self.outside.fileno(), CLONE_NEWNET)
             stack.enter_context(self.network())
             try:
                 yield self

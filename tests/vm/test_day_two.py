@@ -1,8 +1,12 @@
-"""WordPress is backed up, vandalised, restored, and rebuilt on empty machines, by the commands of the manual. One story, in order."""
+"""WordPress is backed up, vandalised, restored, and rebuilt on empty machines. Then a hacked neighbour is cleaned.
+
+All is done by the commands of the manual. The tests are one story, in order.
+"""
 
 import concurrent.futures
 import contextlib
 import json
+import os
 import pathlib
 import re
 import socket
@@ -14,13 +18,55 @@ import urllib.parse
 import pytest
 
 import peers
+import runbook
+from blog import Blogger
 from cloud import BOOT_S, OPERATOR, Cloud, address_of, host_key, run
-from day_two import NUMBERS, PICTURE, REPOSITORY, TEXT, WEB, DayTwo, pytestmark  # noqa: F401
-from hosting import CREATE, SECRET, SITE, get
+from hosting import CREATE, SECRET, SITE, Hosting, get
 from nodes import BUILD, TOP, recipe, wait_for
+from wiki import picture
 
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root makes network namespaces")
+
+NUMBERS = {"data1": 11, "data2": 13, "php1": 15, "php2": 17, "web1": 19, "web2": 12}
+WEB, REPOSITORY = address_of(NUMBERS["web1"]), f"rest:http://{OPERATOR}:8000/hosting"
+TEXT, PICTURE = "Twelve boxes.", picture(200)
+QUOTA_MIB = 80
 # No test needs these, and they are half of the release's files.
 UNUSED = ("*.js", "*.css", "*.woff2", "*.webp", "*.svg", "*.png", "*.gif", "*.scss")
+
+
+class DayTwo(Hosting):
+    def create(self, *options):
+        """On machines that have booted the disk images."""
+        self.servers = {name: self.cloud.rent(number, self.cloud.folder / f"images/{name[:-1]}/disk.raw", memory_mib=512 if "web" in name else 1024)
+                        for name, number in NUMBERS.items()}
+        self.cloud.use_key("hosting", self.cloud.folder / "key")
+        for server in self.servers.values():
+            server.host_key(7922)
+        print(self.cloud.supervisor(*CREATE, "--yes", *options).stderr)
+
+    def page(self, path):
+        return get(WEB, path, site=WEB)
+
+    def log_in(self):
+        author = Blogger(f"http://{WEB}/", 600)
+        author.log_in(recipe.application.USER, SECRET)
+        return author
+
+    def shows_the_post(self):
+        wait_for("the post", lambda: TEXT in self.page("/first/")[1] or time.sleep(1), BOOT_S)
+        assert self.log_in().ask(self.picture) == (200, PICTURE)
+
+    def put(self, files):
+        for name, text in files.items():
+            run("install", "-Dm644", "/dev/stdin", self.cloud.folder / "put/wordpress" / name, input=text)
+        self.do("fill", SITE, "put", "--replace")
+        run("rm", "-r", self.cloud.folder / "put")
+
+    def shell(self, commands):
+        cloud = self.cloud
+        environment = cloud.environment | {"PATH": f"{cloud.program.parent}:{cloud.environment['PATH']}"}
+        return run("bash", "-euo", "pipefail", "-c", commands, cwd=cloud.folder, env=environment, input="")
 
 
 def query(expression):
@@ -47,7 +93,7 @@ def test_wordpress_gets_a_post_with_a_picture(hosting):
     folder = hosting.cloud.folder
     hosting.create()
     keys = f"names = {WEB}\nroot = /wordpress\nphp = max_execution_time=600\nssh-key = {(folder / 'key.pub').read_text()}"
-    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout.replace("quota = 5G", "quota = 80M") + keys)
+    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout.replace("quota = 5G", f"quota = {QUOTA_MIB}M") + keys)
     run("tar", "-cf", folder / "site.tar", *(f"--exclude={pattern}" for pattern in UNUSED), "-C", hosting.wordpress.folder, ".")
     hosting.do("fill", SITE, "site.tar")
     hosting.wait_whole()
@@ -171,3 +217,26 @@ def test_all_disks_are_lost_and_the_repository_and_its_password_bring_the_cluste
     assert keys() == before
     assert "notify = ops@example.org" in hosting.do("config").stdout
     hosting.do("notify", "test")
+
+
+def test_the_commands_of_the_manual_clean_a_hacked_site(hosting):
+    """The relay is down, so the spam waits in the queue."""
+    hosting.do("apply", "-", "--yes", input=hosting.do("config").stdout.replace(f"mail-relay = {OPERATOR}", f"mail-relay = {OPERATOR}:2526"))
+    hosting.do("site", "add", runbook.SITE, "database=yes", f"quota={QUOTA_MIB}M", "--yes")
+    runbook.Runbook(hosting.cloud.folder, hosting.shell, lambda path: get(WEB, path, site=runbook.SITE), OPERATOR).follow()
+
+
+def test_a_site_sees_its_quota_and_cannot_lock_the_operator_out(hosting):
+    site, folder = runbook.SITE, hosting.cloud.folder
+
+    def php(code):
+        return hosting.do("run", site, "--", "php", "-r", code).stdout
+
+    php("file_put_contents('archive', str_repeat('x', 2 << 20));")  # the NFS client rounds up to whole MiB
+    assert php("echo disk_total_space('.') >> 20, ' ', disk_free_space('.') >> 20;") == f"{QUOTA_MIB} {QUOTA_MIB - 2}"
+    (folder / "more").mkdir()
+    (folder / "more/lock.php").write_text("<?php echo (int)chmod(__DIR__, 0);")
+    hosting.do("fill", site, "more")
+    wait_for("a page that locks all out", lambda: get(WEB, "/lock.php", site=site) == (200, "1") or time.sleep(1), BOOT_S)
+    wait_for("`run` repairs it", lambda: php("echo 1;") == "1" and hosting.do("files", "list", site).stdout.split()[2] == "0750", BOOT_S)
+    wait_for("the shop", lambda: get(WEB, "/", site=site) == (200, "users: 0") or time.sleep(1), BOOT_S)

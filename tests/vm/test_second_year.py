@@ -19,18 +19,13 @@ GROWTH_MIB = 200
 UPGRADE = ("cluster", "upgrade", "--pause=5", "--yes")
 
 
-def bake(cloud, folder):
-    for role, *options in (("data", "--with", "mariadb"), ("php",), ("web",)):
-        cloud.bake(f"{folder}/{role}", role, *options)
-
-
 @pytest.fixture(scope="module")
 def hosting(tmp_path_factory):
     cloud = Cloud(tmp_path_factory.mktemp("second-year"))
     stock_debian()
-    bake(cloud, "next")
     cloud.install(released_package())
-    bake(cloud, "images")
+    for role, *options in (("data", "--with", "mariadb", "restic"), ("php",), ("web",)):
+        cloud.bake(f"images/{role}", role, *options)
     with cloud.open():
         yield Rented(cloud, rent_with_debian(cloud))
 
@@ -44,13 +39,55 @@ def test_the_old_release_creates_the_cluster(hosting):
     hosting.cloud.supervisor(*CREATE, "--yes")
     hosting.fill()
     hosting.cloud.install()
+    (hosting.cloud.folder / "next").symlink_to(hosting.cloud.let_the_client_bake())
 
 
-@pytest.mark.parametrize("how, slot", [("--images=next", "b"), ("--back", "a"), ("--images=next", "b")])
-def test_no_request_fails_in_an_upgrade_or_on_the_way_back(hosting, how, slot):
+def test_a_second_upgrade_is_refused(hosting):
+    cloud = hosting.cloud
+    lock = [cloud.program, "-H", "hosting", "--node", "data2", "machine", "lock"]
+    with subprocess.Popen(lock, env=cloud.environment, stdout=subprocess.PIPE) as other:
+        assert other.stdout.readline() == b"locked\n"
+        said = hosting.do(*UPGRADE, "--images=images", code=1).stderr
+        other.terminate()
+    assert "data2: another upgrade is running" in said
+
+
+def test_an_upgrade_builds_its_images_and_fails_no_request(hosting):
     with hosting.no_request_fails():
-        hosting.do(*UPGRADE, how)
-    assert slots(hosting) == {(slot, slot)}
+        print(hosting.do(*UPGRADE).stderr)
+    assert "--with=restic" in hosting.facts("data1")["image_options"] and hosting.facts("data1")["kernel"].endswith("-amd64")
+    assert slots(hosting) == {("b", "b")}
+
+
+def test_a_new_laptop_undoes_the_upgrade_with_only_the_key_and_one_address(hosting):
+    shutil.rmtree(hosting.cloud.folder / "supervisor")
+    hosting.cloud.use_key("hosting", stock_debian() / "key")
+    hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
+    hosting.wait_whole()
+    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.12.0\n") == len(MACHINES), "the plan"
+    with hosting.no_request_fails():
+        hosting.do(*UPGRADE, "--back")
+    assert slots(hosting) == {("a", "a")}
+    assert "have these images already" in hosting.do(*UPGRADE, "--back").stdout
+
+
+def test_the_upgrade_is_repeated(hosting):
+    with hosting.no_request_fails():
+        hosting.do(*UPGRADE, "--images=next")
+    assert slots(hosting) == {("b", "b")}
+
+
+def test_an_upgrade_to_a_broken_image_falls_back_and_stops(hosting):
+    cloud = hosting.cloud
+    (cloud.folder / "empty").touch()
+    cloud.bake("broken/web", "web", "--add", "empty:/usr/sbin/lighttpd")
+    for role in ("data", "php"):
+        (cloud.folder / "broken" / role).symlink_to(f"../next/{role}")
+    with hosting.no_request_fails():
+        said = hosting.do(*UPGRADE, "--images=broken", "--timeout=60", code=1).stderr
+    print(said)
+    assert "web1 has fallen back" in said and "web2: writing" not in said
+    hosting.wait_whole()
 
 
 def test_a_php_node_joins_and_leaves(hosting):
@@ -95,15 +132,6 @@ def test_larger_disks_give_more_space_while_the_site_is_served(hosting):
         grown = f"has grown by {GROWTH_MIB - 1} MiB"  # DRBD takes a little
         wait_for("the space", lambda: grown in hosting.do("--node", "data1", "log", "ocfs2-space").stdout or time.sleep(5))
     assert hosting.do("--node", "data2", "status", "ocfs2-space").returncode == 0
-
-
-def test_a_new_laptop_needs_only_the_key_and_one_address(hosting):
-    shutil.rmtree(hosting.cloud.folder / "supervisor")
-    hosting.cloud.use_key("hosting", stock_debian() / "key")
-    hosting.do("cluster", "connect", hosting.servers["web1"].address, "--yes")
-    hosting.wait_whole()
-    assert hosting.do("cluster", "upgrade", "--back", code=1).stderr.count(" 1.12.0\n") == len(MACHINES), "the plan"
-    hosting.serves_and_has_lost_nothing()
 
 
 def test_a_host_joins_from_outside_the_tunnel_and_gets_new_settings(hosting, tmp_path):
