@@ -48,12 +48,14 @@
 #include "src/base/buffer.h"
 #include "src/base/each.h"
 #include "src/base/log.h"
+#include "src/base/loop.h"
 #include "src/base/tree.h"
 #include "src/syntax/values.h"
 #include "src/worker/worker.h"
 
 #define OPTIONS_MAX 32
 #define READ_BYTES  16384
+#define READ_MS	    20000
 
 /* Newer servers have other defaults. These precede the settings, which may be a user's old copy. */
 static const char stable_defaults[] =
@@ -71,14 +73,20 @@ static const char stable_defaults[] =
  * other machine's for leave, which takes longer than all else. Leave to read is kept until the
  * other machine writes there, and that is seldom. So they are read beforehand: no harm to a server
  * that has them. Not while one ends, though: each leave that it gives has its journal written out,
- * and the next server waits for that.
+ * and the next server waits for that. A busy peer takes seconds for each file, and this node is not
+ * ready meanwhile. So the rest is left to the server after READ_MS.
  */
 static void read_tables(const char *directory)
 {
+	const uint64_t end_ms = loop_now_ms() + READ_MS;
 	char path[PATH_MAX], bytes[READ_BYTES];
 
 	snprintf(path, sizeof(path), "%s/files/mysql", directory);
 	FOR_EACH_ENTRY (entry, opendir(path)) {
+		if (loop_now_ms() >= end_ms) {
+			log_info("the disk is busy: not all system tables were read ahead");
+			break;
+		}
 		int fd = openat(entry.directory, entry.name, O_RDONLY | O_CLOEXEC);
 		while (fd >= 0 && read(fd, bytes, sizeof(bytes)) > 0)
 			;
