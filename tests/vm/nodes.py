@@ -41,6 +41,7 @@ USERS = {"a.example": 1001, "b.example": 1002}
 HOME = {"data1": "serve@nfs-a", "data2": "serve@nfs-b", "web1": "address@web"}  # who shows which address
 PREVIOUS_RELEASE = "96aa9b5e"
 DEADLINE_S = 120
+PAUSE_MAX_S = 5
 BOOT_S = 300  # all that a machine runs is translated first
 ANSWER_S = 20  # a machine that is reset while it is asked never answers: asked again
 CTL_PORTS = 3
@@ -67,18 +68,23 @@ class CommandFailed(AssertionError):
 
 
 def wait_for(what, condition, deadline_s=DEADLINE_S):
-    """Asks again and again; what it last answered is in the message of a failure. No answer, or a command that fails, is no yes."""
-    end = time.monotonic() + deadline_s
+    """Asks again and again; what it last answered is in the message of a failure. No answer, or a command that fails, is no yes.
+
+    A question takes processor time from the machine that is waited for. So a long wait pauses for up to three times as long as it asks.
+    """
+    begun = time.monotonic()
     while True:
+        asked = time.monotonic()
         try:
             value = condition()
         except (agent.NoAnswer, agent.Refused, CommandFailed) as error:
             value = error
         if value and not isinstance(value, Exception):
             return value
-        if time.monotonic() > end:
+        now = time.monotonic()
+        if now > begun + deadline_s:
             raise AssertionError(f"{what}: not within {deadline_s} s; last: {value!r}")
-        time.sleep(0.1)
+        time.sleep(max(0.1, min(3 * (now - asked), (now - begun) / 10, PAUSE_MAX_S)))
 
 
 def at_once(*calls):
