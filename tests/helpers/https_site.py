@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import http.client
 import json
 import os
@@ -25,12 +26,22 @@ def of(folder, name):
         return file.read()
 
 
-def secure_site(pages):
+def secure_site(pages, front=False):
     """The file server's directory is where web nodes have it mounted."""
     services = {"lighttpd": shipped("lighttpd"), "php-cgi@": shipped("php-cgi@"), "network": NOTHING, "access-log@": NOTHING,
                 "https": of("https", "https"), "https-store": NOTHING, "share-dirs": NOTHING,
                 "certificates": of("certificates", "certificates").replace("shared /data/", "alone /srv/").replace("/data/", "/srv/")}
-    return Site(services, "log lighttpd php-cgi@%{shares} certificates", {"srv/.certificates/": None, **pages})
+    site = Site(services, "log lighttpd php-cgi@%{shares} certificates", {"srv/.certificates/": None, **pages})
+    site.public = "nginx" if front else "lighttpd"  # the service that has the ports
+    if front:
+        change_cluster(site, top="front-proxy = yes")
+    return site
+
+
+@pytest.fixture(params=[False, True], ids=["direct", "front"])
+def new_site(request):
+    """secure_site, with each server that can have the ports."""
+    return functools.partial(secure_site, front=request.param)
 
 
 def connect(host, version=ssl.TLSVersion.TLSv1_3, address="127.0.0.1"):

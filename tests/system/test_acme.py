@@ -5,7 +5,8 @@ import http.client
 import json
 import pathlib
 
-from https_site import authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, own_pair, secure_site, trusted_authority
+from https_site import (authority, begins_in, certificate, change_cluster, needs_authority, needs_tls, new_site, own_pair,  # noqa: F401
+                        trusted_authority)
 from network import Inside
 from outside import has_secret_key, intruder_got, put_intruder, whole_log
 from sandboxed_site import pytestmark  # noqa: F401
@@ -48,12 +49,12 @@ def await_names(s, *hosts):
 
 @needs_tls
 @needs_authority
-def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path):
+def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(new_site, tmp_path):
     """One alias without DNS once blocked the site's certificate, and a fault at renewal replaced a good one by one without www."""
-    s = secure_site({})
+    s = new_site({})
     files, lines = trusted_authority(s, tmp_path)
     with s, authority(s, tmp_path, files, domainBlocklist=["forbidden.example"]), Inside(f"/proc/{s.main_pid()}/ns/net"):
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         (tmp_path / "own").mkdir()
         assert certificate(s, "put", "b.example", *own_pair(tmp_path / "own", "b.example")).returncode == 0
         dns("clear-a", "www.a.example")
@@ -88,15 +89,15 @@ def test_a_name_that_fails_costs_no_other_name_and_a_passing_fault_none(tmp_path
 
 @needs_tls
 @needs_authority
-def test_a_change_of_one_site_repeats_no_refused_order_of_another(tmp_path):
+def test_a_change_of_one_site_repeats_no_refused_order_of_another(new_site, tmp_path):
     """Each new customer once cost an order for every site whose DNS had not moved yet."""
-    s = secure_site({})
+    s = new_site({})
     files, lines = trusted_authority(s, tmp_path)
     with s, authority(s, tmp_path, files, domainBlocklist=["a.example", "b.example"]):
         def orders(site):
             return whole_log(s, "certificates").count(f"{site}: asking https")
 
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         change_cluster(s, top=lines)
         assert s.ctl("reload").returncode == 0
         await_alarm(s, "a.example: the authority gave no certificate")
@@ -114,12 +115,12 @@ def test_a_change_of_one_site_repeats_no_refused_order_of_another(tmp_path):
 
 @needs_tls
 @needs_authority
-def test_an_account_is_bound_to_an_external_one(tmp_path):
-    s = secure_site({})
+def test_an_account_is_bound_to_an_external_one(new_site, tmp_path):
+    s = new_site({})
     files, lines = trusted_authority(s, tmp_path)
     binding = {"externalAccountBindingRequired": True, "externalAccountMACKeys": {"kid-1": BINDING_KEY}}
     with s, authority(s, tmp_path, files, **binding), Inside(f"/proc/{s.main_pid()}/ns/net"):
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         dns("clear-a", "www.a.example")
         change_cluster(s, top=lines)
         assert s.ctl("reload").returncode == 0
@@ -135,8 +136,8 @@ def test_an_account_is_bound_to_an_external_one(tmp_path):
 
 @needs_tls
 @needs_authority
-def test_an_authority_that_takes_uacme_over_gets_no_file_and_no_key(tmp_path):
-    s = secure_site({"srv/b.example/index.php": "secret", "srv/a.example/.mail/": None})
+def test_an_authority_that_takes_uacme_over_gets_no_file_and_no_key(new_site, tmp_path):
+    s = new_site({"srv/b.example/index.php": "secret", "srv/a.example/.mail/": None})
     change_cluster(s, top="acme = https://localhost:14000/dir")
     put_intruder(s, tmp_path, "/usr/bin/uacme")
     with s:

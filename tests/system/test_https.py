@@ -1,4 +1,4 @@
-"""Each site by HTTPS: the shipped lighttpd, the care of its certificates and what brings them together, in their cages; no machines."""
+"""Each site by HTTPS: the shipped server that has the ports, and the services for its certificates, in their sandboxes."""
 
 import json
 import os
@@ -7,15 +7,16 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
+import time
 
-from https_site import (ask, authority, begins_in, certificate, change_cluster, connect, names, needs_authority, needs_tls, own_pair, secure_site,
-                        serial, shown, trusted_authority)
+from https_site import (ask, authority, begins_in, certificate, change_cluster, connect, names, needs_authority, needs_tls, new_site,  # noqa: F401
+                        own_pair, serial, shown, trusted_authority)
 from network import Inside
 from outside import whole_log
 from sandboxed_site import pytestmark  # noqa: F401
 from supervised import children_of_all, wait_for
 
+BUSY_S = 7  # more than LOOK_MS and ASK_MS of https.c
 TELL = """<?php
 error_reporting(0);
 echo json_encode(['https' => $_SERVER['HTTPS'] ?? '', 'got' => array_filter(array_map(fn($path) => file_get_contents($path) ?: scandir($path),
@@ -25,14 +26,14 @@ echo json_encode(['https' => $_SERVER['HTTPS'] ?? '', 'got' => array_filter(arra
 
 
 @needs_tls
-def test_each_site_is_there_by_https_with_a_certificate_of_its_own():
-    with secure_site({"srv/a.example/index.php": TELL, "srv/b.example/file.txt": "static B"}) as s:
+def test_each_site_is_there_by_https_with_a_certificate_of_its_own(new_site):
+    with new_site({"srv/a.example/index.php": TELL, "srv/b.example/file.txt": "static B"}) as s:
         assert s.in_network("ip", "addr", "add", "fd00::1/128", "dev", "lo").returncode == 0
         change_cluster(s, top="trusted-proxy = 127.0.0.9", b="names = shop.example *.shop.example\nhttps = redirect\nhsts = 30",
                        end="[address web]\nrole = web\naddress = 127.0.1.2/8\naddress6 = fd00::1/64\nprefer = web1")
         assert s.ctl("reload").returncode == 0
         s.wait_state("https", "ready")
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         with Inside(f"/proc/{s.main_pid()}/ns/net"):
             with connect("a.example") as browser:
                 assert (browser.version(), browser.selected_alpn_protocol()) == ("TLSv1.3", "h2")
@@ -61,11 +62,11 @@ def test_each_site_is_there_by_https_with_a_certificate_of_its_own():
 
 
 @needs_tls
-def test_a_new_certificate_costs_no_connection(tmp_path):
+def test_a_new_certificate_costs_no_connection(new_site, tmp_path):
     """Twice: whoever is in the middle of a download gets all of it, and whoever comes meanwhile is answered."""
-    with secure_site({"srv/a.example/index.php": TELL}) as s:
+    with new_site({"srv/a.example/index.php": TELL}) as s:
         s.wait_state("certificates", "ready")
-        server = s.wait_state("lighttpd", "ready")
+        servers = {name: s.wait_state(name, "ready") for name in ("lighttpd", s.public)}
         assert s.in_network("sh", "-c", "head -c 30000000 /dev/zero >/srv/a.example/large && chmod 644 /srv/a.example/large").returncode == 0
         with Inside(f"/proc/{s.main_pid()}/ns/net"):
             downloads = []
@@ -77,30 +78,24 @@ def test_a_new_certificate_costs_no_connection(tmp_path):
                 wait_for("the new certificate", lambda: ask("a.example").status == 200 and names("a.example") == ["a.example", name])
             for download in downloads:
                 assert len(download.read()) == 30000000 - 1000
-        after = s.status("lighttpd")
-        assert (after["pid"], after["starts"]) == (server["pid"], server["starts"])
-        wait_for("the end of those that finished the downloads",
-                 lambda: not children_of_all().get(s.outside(server["pid"])))
+        for name, before in servers.items():
+            after = s.status(name)
+            assert (after["pid"], after["starts"]) == (before["pid"], before["starts"])
+        wait_for("the end of those that finished the downloads", lambda: not children_of_all().get(s.outside(servers["lighttpd"]["pid"])))
 
 
 @needs_tls
-def test_a_certificate_that_comes_while_process_1_is_busy_is_shown_afterwards(tmp_path):
-    with secure_site({"srv/a.example/index.php": TELL}) as s:
+def test_a_certificate_that_comes_while_process_1_is_busy_is_shown_afterwards(new_site, tmp_path):
+    with new_site({"srv/a.example/index.php": TELL}) as s:
         s.wait_state("certificates", "ready")
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         worker = s.outside(s.wait_state("https", "ready")["pid"])
         os.kill(worker, signal.SIGSTOP)
         assert certificate(s, "put", "a.example", *own_pair(tmp_path, "a.example", "other.example")).returncode == 0
-
-        def sockets():
-            return set(subprocess.run(["find", f"/proc/{worker}/fd", "-lname", "socket:*", "-printf", "%l "], capture_output=True).stdout.split())
-
-        before = sockets()
         s.signal(signal.SIGSTOP)
         try:
             os.kill(worker, signal.SIGCONT)
-            question = wait_for("its question", lambda: sockets() - before)
-            wait_for("it gives up", lambda: not question & sockets())
+            time.sleep(BUSY_S)
         finally:
             s.signal(signal.SIGCONT)
         with Inside(f"/proc/{s.main_pid()}/ns/net"):
@@ -108,9 +103,9 @@ def test_a_certificate_that_comes_while_process_1_is_busy_is_shown_afterwards(tm
 
 
 @needs_tls
-def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
+def test_a_certificate_that_browsers_would_refuse_is_not_taken(new_site, tmp_path):
     """One that is good is shown at once, also while an authority that is asked for others answers nothing."""
-    s = secure_site({})
+    s = new_site({})
     change_cluster(s, top="acme = https://localhost:14000/dir")
     with s, Inside(f"/proc/{s.main_pid()}/ns/net"), socket.create_server(("127.0.0.1", 14000)):
         s.wait_state("https", "ready")
@@ -153,12 +148,12 @@ def test_a_certificate_that_browsers_would_refuse_is_not_taken(tmp_path):
 
 @needs_tls
 @needs_authority
-def test_an_authority_gives_certificates_and_renews_them(tmp_path):
+def test_an_authority_gives_certificates_and_renews_them(new_site, tmp_path):
     """To a site whose www. leads nowhere, and which sends visitors to https; not to one that it knows to be bad, which a person is told."""
-    s = secure_site({"srv/a.example/index.php": TELL})
+    s = new_site({"srv/a.example/index.php": TELL})
     files, lines = trusted_authority(s, tmp_path)
     with s, authority(s, tmp_path, files, certificateValidityPeriod=6, domainBlocklist=["b.example"]), Inside(f"/proc/{s.main_pid()}/ns/net"):
-        s.wait_state("lighttpd", "ready")
+        s.wait_state(s.public, "ready")
         assert "a.example since" in wait_for("it to say what is missing", lambda: s.status("certificates")["why"])
         change_cluster(s, a="https = redirect", top=lines)
         assert s.ctl("reload").returncode == 0
@@ -178,10 +173,10 @@ def test_an_authority_gives_certificates_and_renews_them(tmp_path):
 
 
 @needs_tls
-def test_a_certificate_that_lighttpd_refuses_does_not_reach_it(tmp_path):
+def test_a_certificate_that_lighttpd_refuses_does_not_reach_it(new_site, tmp_path):
     """It would stop the web server for all sites, on both nodes. The store is damaged here as by a restore that was cut off."""
-    with secure_site({"srv/a.example/file.txt": "A"}) as s, Inside(f"/proc/{s.main_pid()}/ns/net"):
-        server = s.wait_state("lighttpd", "ready")
+    with new_site({"srv/a.example/file.txt": "A"}) as s, Inside(f"/proc/{s.main_pid()}/ns/net"):
+        server = s.wait_state(s.public, "ready")
         wait_for("both certificates", lambda: s.status("https")["why"].startswith("2 of 2") and "b.example" in names("b.example"))
         assert s.ctl("stop", "certificates").returncode == 0
         before = shown("a.example", "-serial")
@@ -199,6 +194,6 @@ def test_a_certificate_that_lighttpd_refuses_does_not_reach_it(tmp_path):
             wait_for("the neighbour's new one", lambda number=number: f"{number}.example" in names("b.example"))
             assert "https: a.example: lighttpd refuses its new certificate" in s.ctl("why").stdout
             assert shown("a.example", "-serial") == before and ask("a.example", "/file.txt").read() == b"A"
-        assert s.status("lighttpd")["starts"] == server["starts"]
+        assert s.status(s.public)["starts"] == server["starts"]
         store(a=chain + key)
         wait_for("a good one", lambda: names("a.example") == ["a.example"] and "refuses" not in s.ctl("why").stdout)

@@ -1,5 +1,6 @@
-"""New settings reach every client of lighttpd, whatever it was doing when they came."""
+"""New settings reach every client, whatever the web server was doing when they came."""
 
+import itertools
 import os
 import pathlib
 import re
@@ -8,7 +9,7 @@ import time
 
 import pytest
 
-from https_site import ask, certificate, change_cluster, names, needs_tls, own_pair, secure_site
+from https_site import ask, certificate, change_cluster, names, needs_tls, new_site, own_pair  # noqa: F401
 from network import Inside
 from sandboxed_site import pytestmark, shipped  # noqa: F401
 from supervised import children_of_all, wait_for
@@ -16,16 +17,18 @@ from supervised import children_of_all, wait_for
 LARGE = 30_000_000
 COPIES_MAX = 5
 GRACE_S = 60
+NUMBERS = itertools.count()
 STALL_S = 7  # more than FORK_MS
 
 
 @pytest.fixture
-def s():
-    site = secure_site({"srv/a.example/large": "x" * LARGE, "srv/b.example/index.html": "hacked"})
+def s(new_site):
+    site = new_site({"srv/a.example/large": "x" * LARGE, "srv/b.example/index.html": "hacked"})
     # SIGSTOP stands in for a silent file server. The health check excuses only the latter.
     site.write("services/lighttpd.service", re.sub(r"(?m)^check.*", "", shipped("lighttpd")))
     with site, Inside(f"/proc/{site.main_pid()}/ns/net"):
         site.server = site.outside(site.wait_state("lighttpd", "ready")["pid"])
+        site.wait_state(site.public, "ready")
         wait_for("the certificates", lambda: site.status("https")["why"] == "2 of 2 sites have a certificate here" and not copies(site))
         yield site
         assert site.status("lighttpd")["starts"] == 1
@@ -36,7 +39,9 @@ def copies(s):
 
 
 def change(s, line):
-    change_cluster(s, b=line)
+    """Behind nginx, most keys need no reload of lighttpd. A password does."""
+    number = next(NUMBERS)
+    change_cluster(s, b=f"{line}\npassword = /{number} /.users-{number}")
     assert s.ctl("reload").returncode == 0
 
 
@@ -102,15 +107,16 @@ def test_a_certificate_that_ends_a_warning_does_not_wait_for_slow_downloads(s, t
 
 @needs_tls
 @pytest.mark.timed("a real timer of a minute or more")
-def test_a_renewal_waits_for_slow_downloads(s, tmp_path):
+def test_a_renewal_cuts_no_slow_download(s, tmp_path):
     """With a stranger's downloads in the other copies, renewals cut off the oldest."""
     assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example", "old.example", days=30)).returncode == 0
     wait_for("the first certificate", lambda: "old.example" in names("b.example") and not copies(s))
     downloads = [download_across_a_reload(s) for _ in range(COPIES_MAX)]
     assert certificate(s, "put", "b.example", *own_pair(tmp_path, "b.example")).returncode == 0
     time.sleep(GRACE_S + STALL_S)
-    assert len(copies(s)) == COPIES_MAX and "old.example" in names("b.example")
-    assert "has not reloaded yet" in s.status("https")["why"]
+    assert len(copies(s)) == COPIES_MAX
+    waits = s.public == "lighttpd"  # nginx needs no reload for a certificate
+    assert ("old.example" in names("b.example")) == ("has not reloaded yet" in s.status("https")["why"]) == waits
     assert "reloading" not in report(s), "a restore would wait"
     assert s.ctl("restart", "https").returncode == 0
     assert [len(download.read()) for download in downloads] == [LARGE] * COPIES_MAX
