@@ -174,6 +174,14 @@ class Run:
         self.failed(what, [a for a in errors if a.lost or a.end < start], start, ())
         return good
 
+    def warm_up(self):
+        """An emulated cluster can need a minute for its first page of each kind. That is no effect of the first fault."""
+        for _ in range(2):
+            self.wait_calm("the start", time.monotonic())
+        until = time.monotonic()
+        errors, self.judged = self.crowd.errors(self.judged, until), until
+        self.failed("at the start", [a for a in errors if a.lost or not a.error.startswith("TimeoutError")], self.timeline.zero, ())
+
     def one(self, fault, hold, peace):
         """From doing it until all is as before, everybody is served, and some peace after that. False: that did not come about."""
         if fault.before and not self.lead_up_to(fault):
@@ -401,7 +409,7 @@ class Chaos:
             self.cluster.wait_home()
             self.rehearse()
             with Run(self.cluster, self.options.clients, database=self.options.database) as run, files or contextlib.nullcontext():
-                time.sleep(2)
+                run.warm_up()
                 count = self.trouble(run)
             if files:
                 print(f"chaos: {files.operations} random file operations, {files.interruptions} interruptions", flush=True)
