@@ -26,7 +26,7 @@ DAEMONS = [("data1", "gossip"), ("data2", "dlm"), ("data1", "nfsd@nfs-a"), ("dat
 NOT_PLAIN = [("web1", "nginx"), ("php1", "wake"), ("data1", "tunnel"), ("web1", "tunnel")]
 # The agent cannot: whoever is to let it go on is asked through it.
 HUNG = [(node, name) for node, name in DAEMONS if name != "agent"]
-HEAL_S = 600  # until all is as before; an emulated data node has needed 315 s to return under load
+HEAL_S = 600  # until all is as before; under load, an emulated data node can need over five minutes
 SIGSTOP, SIGCONT = "STOP", "CONT"
 CLOCK_STEPS_S = (120, -120, 2 * 3600, -2 * 3600, 5 * 365 * 86400)
 FULL_BYTES = 64 * 1024  # what is left then is less than this

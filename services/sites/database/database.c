@@ -73,7 +73,7 @@ static const char stable_defaults[] =
  * other machine's for leave, which takes longer than all else. Leave to read is kept until the
  * other machine writes there, and that is seldom. So they are read beforehand: no harm to a server
  * that has them. Not while one ends, though: each leave that it gives has its journal written out,
- * and the next server waits for that. A busy peer takes seconds for each file, and this node is not
+ * and the next server waits for that. A busy peer can take long for each file, and this node is not
  * ready meanwhile. So the rest is left to the server after READ_MS.
  */
 static void read_tables(const char *directory)
